@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
@@ -31,7 +31,7 @@ class Level(StrEnum):
     STOP = "stop"
     """The action is not possible. Its plan raises the InputError of `build_stop`."""
     CONFIRM = "confirm"
-    """A person at a terminal is asked before the action continues."""
+    """A question. The action is applied only after a person or a script has accepted it."""
     WARNING = "warning"
     NOTE = "note"
 
@@ -44,8 +44,6 @@ class Finding:
     """The name of the check, which stays the same in later releases."""
     level: Level
     message: Message
-    is_advisory: bool = field(default=False, compare=False)
-    """Whether it stops no strict caller, because released scripts have passed in its case."""
 
     def __str__(self) -> str:
         return str(self.message)
@@ -65,11 +63,6 @@ def list_findings(
 ) -> list[Finding]:
     """Return a finding for each text that is not None."""
     return [Finding(code, level, _to_message(text)) for text in texts if text is not None]
-
-
-def make_advisory(findings: Iterable[Finding]) -> list[Finding]:
-    """Return the findings so that they stop no strict caller."""
-    return [replace(finding, is_advisory=True) for finding in findings]
 
 
 def build_stop(code: str, problems: Iterable[Problem]) -> InputError:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import date
 from functools import cached_property
 from pathlib import Path
-from secrets import token_hex
 from typing import TYPE_CHECKING, Generic
 
+from gridpact.apps.api.request_values import build_request
 from gridpact.community import clock, question_types
 from gridpact.community.actions import execution, requests
 from gridpact.community.actions.backups.copier import finish_copy, secure_export
@@ -22,7 +23,6 @@ from gridpact.community.database.requests import LoggedRequest
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
-from gridpact.community.readings.import_log import hash_file
 from gridpact.community.views.books.accountant.export import AccountantFile, export_bookings
 from gridpact.community.views.books.accountant.table import read_table_text
 from gridpact.community.views.books.invoice_list import InvoiceRow, list_invoices
@@ -31,6 +31,7 @@ from gridpact.community.views.history import list_requests
 from gridpact.community.views.questions import list_questions
 from gridpact.community.views.summary.service import MoneyView
 from gridpact.core.arguments import PATH, check_types
+from gridpact.core.errors import InputError, Problem, shown
 from gridpact.node.signer.keyfile import SigningKey, unlock, unlock_with
 
 if TYPE_CHECKING:
@@ -94,6 +95,7 @@ class Community:
         *,
         request_id: str = "",
         strict: bool = False,
+        accept: Collection[str] = (),
     ) -> Receipt[Result]:
         """Carry out an action, after any other writer has finished.
 
@@ -101,13 +103,16 @@ class Community:
             plan: an earlier plan of this action. Nothing is changed if the result would differ.
             request_id: if the same action was applied with this id, its outcome is returned.
             strict: whether a warning stops the action.
+            accept: the codes of the questions, or with `strict` the warnings, that may pass.
         Raises:
-            InputError: the action is not possible.
+            InputError: the action is not possible, or its plan has a question that is not accepted.
             StoreError: the disk failed, or the ledger is damaged.
         """
         check_types(action=(action, Action), plan=(plan, Plan | None))
-        values = repr((action, _hash_files(action))) if request_id else ""
-        request = requests.Request("python", self._author, request_id or token_hex(), values)
+        if isinstance(accept, str) or not isinstance(accept, Collection):
+            text = f'{shown(accept)} is no list of codes; pass one like ["unusual_amount"]'
+            raise InputError([Problem("accept", text)])
+        request = build_request(action, self._author, request_id)
         with lock_folder(self.folder):
             if stored := execution.find_outcome(self.folder, request):
                 return Receipt(str(stored.summary), stored.findings, None, is_repeated=True)
@@ -115,11 +120,16 @@ class Community:
             session = Session(
                 *(office, clock.today(office), clock.now(office), lambda: self._get_key(office)),
                 read_mail_password=lambda: self._mail_password,
+                accepted=accept,
             )
             current = execution.make_plan(action, session, plan.digest if plan else "")
             if strict:
-                execution.require_no_warnings(current, "strict")
+                execution.require_no_warnings(current, session, "strict")
             execution.require_released(action, self.folder, current.findings)
+            if questions := execution.list_unanswered(current, session):
+                codes = [*dict.fromkeys([*accept, *(item.code for item in questions)])]
+                remedy = f"continue with `accept={codes}`."
+                raise execution.build_unanswered_stop(questions, remedy)
             outcome = execution.apply_plan(action, current, session, request)
             execution.require_released(action, self.folder, outcome.findings)
         anchor_if_due(self.folder)
@@ -192,15 +202,3 @@ class Community:
         if self._passphrase is None:
             return unlock_with(self.folder / KEY)
         return unlock(self.folder / KEY, self._passphrase.encode())
-
-
-def _hash_files(action: Action[Preview, Result]) -> list[str]:
-    """Hash an action's input files, since a new download often has the name of the last one."""
-    values = [
-        item
-        for value in vars(action).values()
-        for item in (value if isinstance(value, list | tuple) else [value])
-    ]
-    paths = [path for path in values if isinstance(path, Path)]
-    files = (file for path in paths for file in (path, *sorted(path.rglob("*"))))
-    return [hash_file(file) for file in files if file.is_file()]

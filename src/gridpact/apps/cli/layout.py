@@ -11,6 +11,8 @@ from typer.core import TyperCommand, TyperGroup
 
 from gridpact.apps.cli.tree import ROOT, Command, Group, list_former_spellings
 
+TYPED_WORDS = "gridpact.typed_words"
+"""The key in a context's `meta` of the words after the command's name."""
 _NUMBER_REMEDIES = {
     "float_parsing": "Give a number without a unit, and with a point before any decimals.",
     "int_parsing": "Give a whole number without a unit.",
@@ -40,6 +42,7 @@ class _Command(TyperCommand):
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parse arguments, and explain a missing parameter or a text that is no number."""
+        ctx.meta[TYPED_WORDS] = tuple(args)
         try:
             return super().parse_args(ctx, args)
         except typer.BadParameter as error:

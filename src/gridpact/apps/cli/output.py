@@ -102,6 +102,12 @@ def explain_failure(error: BaseException) -> int:
     raise error
 
 
+def _format_problem(problem: Problem) -> str:
+    """Return a problem with its code, which precedes any command so that this can be copied."""
+    text, newline, command = str(problem).partition("\n  ")
+    return f"{text} [{problem.code}]{newline}{command}" if problem.code else str(problem)
+
+
 def problem_lines(problems: Sequence[Problem]) -> list[str]:
     """Format one line per problem, collapsing similar problems to the first few and a count.
 
@@ -113,9 +119,7 @@ def problem_lines(problems: Sequence[Problem]) -> list[str]:
         alike.setdefault(kind, []).append(problem)
     lines = []
     for group in alike.values():
-        lines += [
-            f"{item} [{item.code}]" if item.code else str(item) for item in group[:ALIKE_SHOWN]
-        ]
+        lines += map(_format_problem, group[:ALIKE_SHOWN])
         if more := group[ALIKE_SHOWN:]:
             ends = more[0].where, more[-1].where
             where = f", from {ends[0]} to {ends[1]}" if ends[0] != ends[1] else ""

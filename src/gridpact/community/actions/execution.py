@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -67,7 +67,7 @@ def find_outcome(folder: Path, request: Request) -> LoggedRequest | None:
     # A person who sends a form's first values again after others wants them back. A program that
     # uses one id for several steps has been started again.
     candidates = rows[:1] if request.channel == "web" else rows
-    latest = next((row for row in candidates if row.fingerprint == request.fingerprint), None)
+    latest = next((row for row in candidates if request.has_fingerprint(row.fingerprint)), None)
     if latest is None:
         return None
     if latest.state == "started":
@@ -107,12 +107,24 @@ def require_confirmed_digest(
         raise build_stop("plan_outdated", [Problem("", action.outdated)])
 
 
-def require_no_warnings(plan: Plan[Preview], where: str) -> None:
-    """Raise InputError if a plan has findings other than notes and advisory ones."""
-    warnings = (item for item in plan.findings if item.level != Level.NOTE)
-    if codes := dict.fromkeys(item.code for item in warnings if not item.is_advisory):
+def require_no_warnings(plan: Plan[Preview], session: Session, where: str) -> None:
+    """Raise InputError if a plan has findings that are neither notes nor accepted."""
+    warnings = (item.code for item in plan.findings if item.level != Level.NOTE)
+    if codes := dict.fromkeys(code for code in warnings if code not in session.accepted):
         text = Message("Nothing was changed, because of warnings: {codes}.", codes=", ".join(codes))
         raise build_stop("strict", [Problem(where, text)])
+
+
+def list_unanswered(plan: Plan[Preview], session: Session) -> list[Finding]:
+    """Return the plan's questions that the caller has not accepted."""
+    return [finding for finding in plan.questions if finding.code not in session.accepted]
+
+
+def build_unanswered_stop(questions: Iterable[Finding], remedy: str) -> InputError:
+    """Return the error for a caller that cannot be asked, with a problem for each question."""
+    problems = [Problem("", finding.message, finding.code) for finding in questions]
+    text = f"Nothing was changed, because a question is open. Remove its cause, or {remedy}"
+    return InputError([*problems, Problem("", text, "unanswered")])
 
 
 def require_released(
@@ -157,7 +169,8 @@ def apply_plan(
     upgrade_notes = record_timeline(session.office, session.today)
     before, session.office.is_ledger_behind = _read_versions(session), False
     try:
-        outcome = action.apply(session, plan.preview)
+        with _keep_answers(plan, session):
+            outcome = action.apply(session, plan.preview)
     except GridpactError as error:
         if isinstance(error, NodeDownError) and _read_versions(session) != before:
             error.add_problem(Problem("", _PARTLY_DONE, "partly_done"))
@@ -185,6 +198,17 @@ def apply_plan(
     rename_free_files(folder)
     findings = action.check_released_files(session.office, outcome.result)
     return replace(outcome, findings=[*outcome.findings, *findings]) if findings else outcome
+
+
+def _keep_answers(plan: Plan[Preview], session: Session) -> AbstractContextManager[None]:
+    """Return a context that stores the answers to the lasting questions among the accepted ones."""
+    accepted = [item for item in plan.questions if item.code in session.accepted]
+    if not accepted:
+        return nullcontext()
+    # Finding the questions imports most of the office, which few commands need.
+    from gridpact.community.actions.questions import answer_accepted
+
+    return answer_accepted(session, accepted)
 
 
 def _read_versions(session: Session) -> object:

@@ -1,7 +1,8 @@
-"""The action that answers a question by leaving things as they are."""
+"""Answers to lasting questions that leave things as they are."""
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -16,8 +17,10 @@ from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, join_messages, verbatim
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
     from datetime import date
 
+    from gridpact.community.findings import Finding
     from gridpact.community.office import Office
 
 
@@ -44,16 +47,41 @@ class LeaveAsItIs(Action[Question, None]):
 
     def apply(self, session: Session, preview: Question) -> ActionOutcome[None]:
         """Store the answer."""
-        answer = Answer(
-            preview.id, preview.member, preview.value, LEAVE, session.author, session.today
-        )
-        with write_database(session.office.folder) as db:
-            insert_answers(db, [answer])
+        _store_answers(session, [preview])
         summary = Message(
             "The question “{question}” is answered, and nothing else has changed.",
             question=preview.id,
         )
         return ActionOutcome(None, summary)
+
+
+@contextmanager
+def answer_accepted(session: Session, accepted: Sequence[Finding]) -> Iterator[None]:
+    """Answer the lasting questions that were accepted, once the enclosed change has succeeded.
+
+    These are the questions that the plan has shown, and those that the change itself raises under
+    an accepted code, such as the doubt about a column of the table that it imports.
+    """
+    before = {(item.id, item.value) for item in list_plain_questions(session.office)}
+    yield
+    codes = {finding.code for finding in accepted}
+    questions = [
+        item
+        for item in list_plain_questions(session.office)
+        if item.finding in accepted
+        or (item.finding.code in codes and (item.id, item.value) not in before)
+    ]
+    if questions:
+        _store_answers(session, questions)
+
+
+def _store_answers(session: Session, questions: Iterable[Question]) -> None:
+    answers = [
+        Answer(item.id, item.member, item.value, LEAVE, session.author, session.today)
+        for item in questions
+    ]
+    with write_database(session.office.folder) as db:
+        insert_answers(db, answers)
 
 
 def hash_question(question: Question) -> str:

@@ -18,6 +18,8 @@ from gridpact.core.codec import sha256
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from gridpact.community.office import Office
 
 
@@ -31,6 +33,8 @@ class Request:
     """A value that is the same if the request is sent again, and otherwise unique."""
     values: str = field(default="", repr=False)
     """The request's input in any form. With other values, a repeated id is a new request."""
+    former_values: Sequence[str] = field(default=(), repr=False)
+    """The forms that the same input can have in a stored request of an earlier release."""
 
     @property
     def hashed_id(self) -> str:
@@ -40,7 +44,14 @@ class Request:
     @property
     def fingerprint(self) -> str:
         """A hash of the values. The id is not stored, so it keeps them from being guessed."""
-        return sha256(repr((self.id, self.values)).encode()).hex()
+        return self._hash(self.values)
+
+    def has_fingerprint(self, fingerprint: str) -> bool:
+        """Return whether a stored request with this id had the same input."""
+        return fingerprint in map(self._hash, (self.values, *self.former_values))
+
+    def _hash(self, values: str) -> str:
+        return sha256(repr((self.id, values)).encode()).hex()
 
 
 def get_system_user() -> str:

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, ClassVar, Generic, TypeVar
 
 import msgspec
 
+from gridpact.community.findings import Finding, Level
 from gridpact.core.codec import sha256
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from datetime import date, datetime
 
-    from gridpact.community.findings import Finding
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -38,6 +38,14 @@ class Plan(Generic[Preview]):
     """The id of the member whom the action concerns, if it concerns only one."""
     needs_key: bool = True
     """Whether applying the plan needs the office's key."""
+    deferred: Sequence[Finding] = ()
+    """Those of its questions that hold back only the bank files, which a later step writes."""
+
+    @property
+    def questions(self) -> list[Finding]:
+        """The findings that must be accepted before the plan is applied."""
+        questions = (finding for finding in self.findings if finding.level is Level.CONFIRM)
+        return [finding for finding in questions if finding not in self.deferred]
 
 
 @dataclass(frozen=True)
@@ -67,6 +75,8 @@ class Session:
     read_mail_password: Callable[[], str] = str
     author: str = ""
     """The author of the request that is being applied."""
+    accepted: Collection[str] = ()
+    """The codes of the findings that the caller has accepted in advance."""
 
     @cached_property
     def key(self) -> SigningKey:

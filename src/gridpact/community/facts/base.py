@@ -120,8 +120,6 @@ class FactKind(ABC, Generic[V]):
     """Whether it decides single days' amounts for energy, unlike a period's fees or VAT."""
     covers_only_ended_days: ClassVar[bool] = False
     """Whether open days follow a change at once, without a question."""
-    is_advisory: ClassVar[bool] = False
-    """Whether a missing first day stops no strict caller."""
     first_day_note: ClassVar[Message | None] = None
     """A remark on the effect of naming a first day."""
 

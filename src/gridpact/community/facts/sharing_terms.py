@@ -39,7 +39,6 @@ class _SharingTerms(FactKind[float]):
 
     term: ClassVar[PointTerm]
     is_personal = True
-    is_advisory = True  # Version 0.4.0 accepted these changes without a warning.
     first_day_note = _NOTE
 
     def read(self, billing: BillingFacts, period: str) -> Iterator[Comparison[float]]:

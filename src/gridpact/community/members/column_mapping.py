@@ -70,11 +70,6 @@ class ColumnQuestion(NamedTuple):
     """The field that it looks like: `from`, `to`, `payment`, `FEE`, `MANDATE_DATE` or a term."""
 
     @property
-    def is_advisory(self) -> bool:
-        """Whether it stops no strict caller, because version 0.4.0 did not ask it."""
-        return self.field in {*_TERMS, MANDATE_DATE}
-
-    @property
     def doubt(self) -> Message:
         """The sentences that say what happens without the column."""
         if self.field == FEE:

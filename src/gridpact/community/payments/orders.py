@@ -133,9 +133,10 @@ def plan_files(
     return write_files(community, blocks, now, problems + early)
 
 
-def add_sepa_command(office: Office, advice: Message) -> Message:
+def add_sepa_command(office: Office, advice: Message, codes: Sequence[str] = ()) -> Message:
     """Name the command that writes the files later, since a finished run cannot be repeated."""
-    command = command_line("bank sepa", office.folder)
+    flags = (word for code in dict.fromkeys(codes) for word in ("--accept", code))
+    command = command_line("bank sepa", office.folder, *flags)
     hint = Message("The command for that is `{command}`.", command=command)
     return join_messages(" ", advice, hint).in_browser(advice)
 

@@ -38,7 +38,6 @@ def test_a_column_on_which_money_may_depend_is_asked_about(tmp_path, column, cel
 def test_an_unused_mandate_date_is_asked_about(tmp_path):
     text = f'Name;IBAN;"SEPA-Mandat\nseit"\nAda;{MANDATE}'
     (question,) = read_table(tmp_path, text).questions
-    assert question.is_advisory
     table = read_table(tmp_path, text, chosen={"SEPA-Mandat seit": question.field})
     assert (table.questions, bool(table.members[0].mandate)) == ([], True)
 

@@ -43,7 +43,7 @@ def list_ids(office):
 
 def warns(office, action):
     findings = action.plan(Office.open(office.folder), TODAY).findings
-    return any(item.code == "shared_iban" and not item.is_advisory for item in findings)
+    return any(item.code == "shared_iban" for item in findings)
 
 
 def edit_ben(office, **fields):

@@ -10,7 +10,7 @@ import typer
 from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, Passphrase
 from gridpact.apps.cli.office.corrections import parse_cents
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, Strict
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -36,6 +36,7 @@ def answer(
     dry_run: DryRun = False,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Answer a question that `status` lists. It returns only if its values change.
 
@@ -43,7 +44,7 @@ def answer(
     """
     output = JsonOutput(command, as_json)
     action = _choose_action(question, reply, reason, amount or [])
-    runner = Runner(command, folder, passphrase_file, strict=strict)
+    runner = Runner(command, folder, passphrase_file, strict=strict, accept=accept)
     # A dry run must not even complete an interrupted command.
     plan = action.plan(runner.office, runner.session.today) if dry_run else runner.plan(action)
     runner.report(plan.findings)

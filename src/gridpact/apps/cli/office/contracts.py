@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
-from gridpact.apps.cli.office.runner import Runner, read_mail_password
+from gridpact.apps.cli.office.runner import Accept, Runner, read_mail_password
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.community import clock
@@ -84,6 +84,7 @@ def offer(
     ] = False,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Offer a share of a seller's feed-in to one member or to anybody.
 
@@ -92,7 +93,7 @@ def offer(
     from gridpact.community.actions.contracts import steps as actions
     from gridpact.community.actions.contracts.signing import NewPrice
 
-    runner = Runner(command, folder, passphrase_file)
+    runner = Runner(command, folder, passphrase_file, accept=accept)
     office = _require_contracts(runner.office)
     micro = _parse_number("--price", price)
     step = partial(
@@ -113,7 +114,11 @@ def offer(
 
 @contract.command()
 def withdraw(
-    command: typer.Context, folder: Folder, contract_id: Id, passphrase_file: Passphrase = None
+    command: typer.Context,
+    folder: Folder,
+    contract_id: Id,
+    passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Withdraw an open offer in the seller's name.
 
@@ -121,7 +126,7 @@ def withdraw(
     """
     from gridpact.community.actions.contracts import steps as actions
 
-    runner = Runner(command, folder, passphrase_file)
+    runner = Runner(command, folder, passphrase_file, accept=accept)
     office = _require_contracts(runner.office)
     row, step = _find_row(office, contract_id), partial(actions.withdraw, contract_id=contract_id)
     _sign(runner, row.seller, step)
@@ -138,6 +143,7 @@ def accept(
     point: Point = "",
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Accept an offer in a buyer's name.
 
@@ -145,7 +151,7 @@ def accept(
     """
     from gridpact.community.actions.contracts import steps as actions
 
-    runner = Runner(command, folder, passphrase_file)
+    runner = Runner(command, folder, passphrase_file, accept=accept)
     office = _require_contracts(runner.office)
     _find_row(office, contract_id)
     day = first_day and first_day.date()
@@ -164,6 +170,7 @@ def change_price(
     reason: Annotated[str, typer.Option(help="The seller's reason, which the buyer sees.")] = "",
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Announce a new price in the seller's name.
 
@@ -172,7 +179,7 @@ def change_price(
     from gridpact.community.actions.contracts import steps as actions
     from gridpact.community.actions.contracts.signing import NewPrice
 
-    runner = Runner(command, folder, passphrase_file)
+    runner = Runner(command, folder, passphrase_file, accept=accept)
     office, micro = _require_contracts(runner.office), _parse_number("--price", price)
     row, day = _find_row(office, contract_id), first_day and first_day.date()
     step = partial(
@@ -202,6 +209,7 @@ def end(
     ] = False,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """End a contract in the name of its seller or its buyer.
 
@@ -209,7 +217,7 @@ def end(
     """
     from gridpact.community.actions.contracts import steps as actions
 
-    runner = Runner(command, folder, passphrase_file)
+    runner = Runner(command, folder, passphrase_file, accept=accept)
     office = _require_contracts(runner.office)
     _find_row(office, contract_id)
     day = last_day and last_day.date()

@@ -10,7 +10,7 @@ import typer
 
 from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, Passphrase, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, Strict
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -34,6 +34,7 @@ def correct(
     dry_run: DryRun = False,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Apply the present prices, fees or VAT status to one period that is settled or invoiced.
 
@@ -47,7 +48,7 @@ def correct(
     from gridpact.community.views.corrections.pending import list_differences
 
     output = JsonOutput(command, as_json)
-    runner = Runner(command, folder, passphrase_file, strict=strict)
+    runner = Runner(command, folder, passphrase_file, strict=strict, accept=accept)
     action, plan = CorrectPeriod(period, facts or []), None
     if facts:  # A dry run must not even complete an interrupted command.
         plan = action.plan(runner.office, runner.session.today) if dry_run else runner.plan(action)
@@ -103,6 +104,7 @@ def add(
         bool, typer.Option("--no-vat", help="The amount is not payment for a supply.")
     ] = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Add a row to a member's next invoice, such as a bank's fee or a refund.
 
@@ -111,7 +113,7 @@ def add(
     from gridpact.community.actions.corrections.manual_rows import AddManualRow
 
     cents = parse_cents(amount)
-    output, runner = JsonOutput(command, as_json), Runner(command, folder)
+    output, runner = JsonOutput(command, as_json), Runner(command, folder, accept=accept)
     outcome = runner.run(AddManualRow(member, cents, text, period, credit_note, not no_vat))
     typer.echo(str(outcome.summary))
     output.print(id=outcome.result, findings=runner.encode_findings())
@@ -143,6 +145,7 @@ def withdraw(
     folder: Folder,
     number: Annotated[int, typer.Argument(help="Number of the row in `row list`.")],
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Delete a manual row that is not invoiced yet.
 
@@ -150,7 +153,7 @@ def withdraw(
     """
     from gridpact.community.actions.corrections.manual_rows import WithdrawManualRow
 
-    output, runner = JsonOutput(command, as_json), Runner(command, folder)
+    output, runner = JsonOutput(command, as_json), Runner(command, folder, accept=accept)
     typer.echo(str(runner.run(WithdrawManualRow(number)).summary))
     output.print(id=number, findings=runner.encode_findings())
 
@@ -162,6 +165,7 @@ def lock(
     undo: Annotated[bool, typer.Option("--undo", help="Unlock it, and all later years.")] = False,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Lock a finished year and all earlier ones, so that their books take no more entries.
 
@@ -169,6 +173,9 @@ def lock(
     """
     from gridpact.community.actions.corrections.past_periods import LockYear
 
-    output, runner = JsonOutput(command, as_json), Runner(command, folder, strict=strict)
+    output, runner = (
+        JsonOutput(command, as_json),
+        Runner(command, folder, strict=strict, accept=accept),
+    )
     typer.echo(str(runner.run(LockYear(year, not undo)).summary))
     output.print(year=year, is_locked=not undo, findings=runner.encode_findings())

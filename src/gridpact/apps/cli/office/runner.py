@@ -11,13 +11,14 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.layout import TYPED_WORDS
 from gridpact.apps.cli.office.commands import open_key, open_office
 from gridpact.apps.cli.output import progress_bar
 from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from gridpact.community.actions.types import Action, ActionOutcome, Plan, Preview, Result
     from gridpact.community.findings import Finding
@@ -29,6 +30,10 @@ PasswordFile = Annotated[
 ]
 Strict = Annotated[
     bool, typer.Option("--strict", help="Change nothing, and fail, if there is a warning.")
+]
+Accept = Annotated[
+    list[str] | None,
+    typer.Option(metavar="CODE", help="Continue despite the questions that have this code."),
 ]
 
 
@@ -47,6 +52,7 @@ class Runner:
         *,
         quiet: bool = False,
         strict: bool = False,
+        accept: Sequence[str] | None = None,
         may_lack_members: bool = False,
     ) -> None:
         from gridpact.community.actions.types import Session
@@ -64,8 +70,10 @@ class Runner:
             clock.now(office),
             lambda: open_key(office, passphrase_file),
             read_mail_password=lambda: read_mail_password(None),
+            accepted=accept or (),
         )
         self._name, self._quiet, self._strict = command.info_name or "", quiet, strict
+        self._command = command
 
     def _anchor_changes(self) -> None:
         if self._has_applied and self.office.settings.parent:
@@ -97,22 +105,26 @@ class Runner:
         from gridpact.community.actions.execution import require_no_warnings
 
         if self._strict:
-            require_no_warnings(plan, "--strict")
+            require_no_warnings(plan, self.session, "--strict")
 
     def apply(self, action: Action[Preview, Result], plan: Plan[Preview]) -> ActionOutcome[Result]:
-        """Apply a plan after asking, if its findings need that."""
+        """Apply a plan, once its questions are accepted."""
         from gridpact.community.actions import execution, requests
+        from gridpact.community.views.backups.office_copy import UNCONFIRMED
 
-        questions = [finding for finding in plan.findings if finding.level == "confirm"]
         # No command may ask about a warning that it has not shown.
-        self.report([finding for finding in questions if finding not in self.findings])
+        self.report([finding for finding in plan.questions if finding not in self.findings])
         self.check_strict(plan)
-        # A script cannot answer, so it only gets the warnings, unless files are held back.
         can_ask = sys.stdin.isatty() and sys.stderr.isatty() and not self._quiet
-        if not can_ask:
+        # Only a person who is asked releases files that the copy lacks.
+        if not can_ask or UNCONFIRMED in self.session.accepted:
             execution.require_released(action, self.office.folder, plan.findings)
-        if can_ask and questions and not typer.confirm("Continue despite the warnings?", err=True):
-            raise InputError([Problem(self._name, "cancelled; nothing was written")])
+        if questions := execution.list_unanswered(plan, self.session):
+            if not can_ask:
+                remedy = f"continue with:\n  {self._repeat_command(questions)}"
+                raise execution.build_unanswered_stop(questions if self._quiet else [], remedy)
+            if not typer.confirm("Continue despite the warnings?", err=True):
+                raise InputError([Problem(self._name, "cancelled; nothing was written")])
         if plan.needs_key:
             _ = self.session.key
         request = requests.Request("command", requests.get_system_user())
@@ -123,6 +135,14 @@ class Runner:
             return self._hold_back(action, outcome)
         execution.require_released(action, self.office.folder, outcome.findings)
         return outcome
+
+    def _repeat_command(self, questions: Iterable[Finding]) -> str:
+        """Return the command line of this command, extended to accept the questions."""
+        words = list(self._command.meta[TYPED_WORDS])
+        end = words.index("--") if "--" in words else len(words)
+        codes = dict.fromkeys(finding.code for finding in questions)
+        words[end:end] = (word for code in codes for word in ("--accept", code))
+        return f"{self._command.command_path} {shlex.join(words)}"
 
     def _hold_back(
         self, action: Action[Preview, Result], outcome: ActionOutcome[Result]

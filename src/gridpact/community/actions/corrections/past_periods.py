@@ -189,7 +189,7 @@ class LockYear(Action[None, None]):
                 extent=describe_extent(last_day),
                 year=str(self.year),
             )
-            yield Finding("statement_needed", Level.CONFIRM, text, is_advisory=True)
+            yield Finding("statement_needed", Level.CONFIRM, text)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the lock."""

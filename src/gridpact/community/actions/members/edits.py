@@ -326,10 +326,7 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
         # Only `answer` settles the question, so a prompt here would ask it twice.
         *(replace(item.finding, level=Level.WARNING) for item in select_open(office, shared)),
         *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
-        *(
-            Finding("column_doubtful", Level.CONFIRM, item.message, item.is_advisory)
-            for item in update.questions
-        ),
+        *(Finding("column_doubtful", Level.CONFIRM, item.message) for item in update.questions),
         *update.findings,
         *list_findings("member_incomplete", Level.CONFIRM, update.obstacles),
         *list_findings("member_remark", Level.WARNING, update.remarks),

@@ -97,18 +97,19 @@ class ApproveRun(Action[Proposal, Report]):
         bank = check_bank_records(office, today)
         questions = check_questions(office, self.period)
         transfers = ask_about_transfers(office, {item.reference for item in earlier})
-        findings = [
-            *closing.findings,
-            *check_balance(office, self.period, closing.preview),
+        about_bank = [
             *(item for item in bank if not (is_checked and item.code == "restored")),
             *check_unmatched_entries(office),
             *(question.finding for question in select_open(office, transfers)),
             *_describe_earlier(office, earlier),
             *check_manual_payouts(office, earlier),
-            *_ask_for_answers(questions),
         ]
+        balance = check_balance(office, self.period, closing.preview)
+        findings = [*closing.findings, *balance, *about_bank]
+        # After a restore, the members may have the documents too.
+        deferred = [item for item in about_bank if item.code != "restored"]
         digest = compute_digest([closing.digest, earlier, [*map(hash_finding, findings)]])
-        return Plan(Proposal(closing, earlier, questions), findings, digest)
+        return Plan(Proposal(closing, earlier, questions), findings, digest, deferred=deferred)
 
     def apply(self, session: Session, preview: Proposal) -> ActionOutcome[Report]:
         """Store the approval, and take its steps."""
@@ -232,18 +233,6 @@ def _list_due_payments(office: Office, today: date) -> list[BatchItem]:
     except InputError:  # The step that writes the files reports the community's wrong bank data.
         return []
     return [item for batch in batches for item in batch.items]
-
-
-def _ask_for_answers(questions: list[Finding]) -> list[Finding]:
-    count = sum(finding.level is not Level.NOTE for finding in questions)
-    text = Message(
-        "{count} open question can change these documents. The run issues them even without an "
-        "answer.",
-        "{count} open questions can change these documents. The run issues them even without "
-        "answers.",
-        count=count,
-    )
-    return [Finding("question_open", Level.CONFIRM, text, is_advisory=True)] if count else []
 
 
 def _describe_earlier(office: Office, items: list[BatchItem]) -> list[Finding]:

@@ -29,7 +29,6 @@ from gridpact.community.findings import Finding, Level, build_stop, list_finding
 from gridpact.community.payments.balances import list_items
 from gridpact.community.payments.orders import add_sepa_command
 from gridpact.community.views.backups.office_copy import UNCONFIRMED, check_target
-from gridpact.community.views.billing.monthly_run import PAYMENT_QUESTIONS
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.text.translation import Message, join_names
 from gridpact.node.client.outages import OUTAGE_CODES
@@ -173,10 +172,11 @@ def _write_files(session: Session, run: Run) -> _Result:
                 numbers=join_names([item.valid_number for item in list_items(office, unapproved)]),
             )
             findings.append(Finding("payments_not_approved", Level.CONFIRM, text))
-        doubts = (item for item in findings if item.level is Level.CONFIRM)
-        if any(item.code not in PAYMENT_QUESTIONS for item in doubts):
+        questions = (item.code for item in findings if item.level is Level.CONFIRM)
+        if any(code not in session.accepted for code in questions):
             text = Message("No bank file was written. Check the findings, then create the files.")
-            text = add_sepa_command(office, text)
+            # That command asks every question again, but knows nothing of the approval.
+            text = add_sepa_command(office, text, [item.code for item in plan.questions])
             return False, [*findings, Finding("files_wait", Level.WARNING, text)]
     # Without new batches, this still completes the record of a file that a crash interrupted.
     outcome = apply_plan(action, plan, session, _identify(run, "files"))

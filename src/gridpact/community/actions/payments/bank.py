@@ -23,7 +23,7 @@ from gridpact.community.banking import OpenItem, SepaFiles
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, Entry
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.statements import save_mappings
-from gridpact.community.findings import Finding, Level, list_findings, make_advisory
+from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.member_types import key_of
 from gridpact.community.members.directory import read_people
@@ -45,7 +45,6 @@ from gridpact.community.payments.cash import (
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.diverted_transfers import ask_about_transfers
 from gridpact.community.payments.double_payments import check_double_payments
-from gridpact.community.payments.holds import MANDATE_UNCONFIRMED
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.ledger_balances import check_balances, check_manual_bookings
 from gridpact.community.payments.orders import PAYOUT_ORDER, explain_erased_member
@@ -216,7 +215,7 @@ class RecordCashPayment(Action[list[OpenItem], Entry]):
             if (entry.row.day, entry.row.text) == (self.day, self.text)
             if abs(entry.row.cents) == self.cents
         )
-        return make_advisory(list_findings("cash_repeated", Level.CONFIRM, texts))
+        return list_findings("cash_repeated", Level.CONFIRM, texts)
 
     def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[Entry]:
         """Book the payment."""
@@ -330,7 +329,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         require_matched_entries(office)
         files = files_for_bank(office, datetime.combine(today, time()))
         require_issued_items(office, files)
-        doubts = make_advisory(check_bank_records(office, today)) if files.batches else []
+        doubts = list(check_bank_records(office, today)) if files.batches else []
         findings = [
             *list_left_out(files.left_out),
             *check_payment_questions(office, files.batches),
@@ -369,8 +368,6 @@ def list_left_out(problems: Iterable[Problem]) -> list[Finding]:
         # Payouts wait for the debits every month, because the settings ask for that.
         if problem.where_source == PAYOUT_ORDER:
             findings += list_findings("payment_left_out", Level.NOTE, [problem])
-        elif problem.code == MANDATE_UNCONFIRMED:
-            findings += make_advisory(list_findings(problem.code, Level.WARNING, [problem]))
         else:
             findings += list_findings(problem.code or "payment_left_out", Level.WARNING, [problem])
     return findings
@@ -452,9 +449,7 @@ class WithdrawBankFile(Action[None, Withdrawal]):
             count=sum(len(batch.items) for batch in batches),
             amount=_to_money(office, abs(sum(batch.cents for batch in batches))),
         )
-        finding = Finding(
-            "file_maybe_sent", Level.CONFIRM, join_messages(" ", size, text), is_advisory=True
-        )
+        finding = Finding("file_maybe_sent", Level.CONFIRM, join_messages(" ", size, text))
         return Plan(None, [finding], needs_key=self.needs_key)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[Withdrawal]:

@@ -122,7 +122,7 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
                     name=change.name,
                     number=first[change.member],
                 )
-                yield Finding("opening_after_invoice", Level.WARNING, text, is_advisory=True)
+                yield Finding("opening_after_invoice", Level.WARNING, text)
 
     def _post(self, db: Connection, member: str, change_cents: int) -> None:
         post_opening_balance(db, member, change_cents, self.day)

@@ -181,7 +181,7 @@ def check_deletions(folder: Path) -> list[Finding]:
         count=len(paths),
         path=min(paths),
     )
-    return [Finding("deletion_overdue", Level.WARNING, text, is_advisory=True)]
+    return [Finding("deletion_overdue", Level.WARNING, text)]
 
 
 def check_damage(folder: Path) -> list[Finding]:

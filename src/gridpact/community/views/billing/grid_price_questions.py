@@ -44,7 +44,7 @@ def ask_about_grid_prices(office: Office) -> Iterator[Question]:
             )
             remedy = verbatim(f"Enter {key} under [prices] in {SETTINGS}.")
             message = join_messages(" ", text, remedy).in_browser(text)
-            finding = Finding("grid_price_partial", Level.CONFIRM, message, is_advisory=True)
+            finding = Finding("grid_price_partial", Level.CONFIRM, message)
             names = [name for name, table in settings.time_of_day.items() if getattr(table, key)]
             yield Question(f"hours:{key}", finding, " ".join(sorted(names)), first_day=gaps[0])
 

@@ -32,13 +32,9 @@ BANK_CODES = (
     "restored",
     "change_request_pending",
     "payout_maybe_made",
+    "transfer_diverted",
 )
 """The findings that hold up the SEPA files, and that approving the documents does not confirm."""
-PAYMENT_QUESTIONS = ("shared_iban", "transfer_diverted")
-"""The questions that an approval shows, and that hold up no SEPA file.
-
-Scripts have got their files in these cases since before the questions existed.
-"""
 NEGATIVE_BALANCE = "negative_balance"
 
 

@@ -50,4 +50,4 @@ def check_corrected_debits(office: Office, debits: Sequence[tuple[str, int]]) ->
                 amount=Money(max(covered) * NANO_PER_CENT, office.settings.currency),
                 credit=Money(credit_cents * NANO_PER_CENT, office.settings.currency),
             )
-            yield Finding("debit_corrected", Level.CONFIRM, text, is_advisory=True)
+            yield Finding("debit_corrected", Level.CONFIRM, text)

@@ -109,7 +109,7 @@ def list_first_day_questions(office: Office) -> list[Question]:
                 "{subject}: From which day does the new value hold?", subject=change.entry.subject
             )
         )
-        finding = Finding("first_day_missing", Level.CONFIRM, message, kind.is_advisory)
+        finding = Finding("first_day_missing", Level.CONFIRM, message)
         questions.append(Question(name, finding))
     return questions
 

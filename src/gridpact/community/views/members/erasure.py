@@ -102,13 +102,13 @@ def check_erasure(office: Office, person: Person, today: date) -> Iterator[Findi
         "Export the data first if you may need the proof of the mandate, or if the member has "
         "asked for a copy."
     )
-    yield Finding("erasure_final", Level.CONFIRM, text, is_advisory=True)
+    yield Finding("erasure_final", Level.CONFIRM, text)
     if days := list_days_to_end(office, person, today):
         text = Message(
             "Afterwards, nobody's readings of these days can be corrected: {days}.",
             days=DayRange(days[0], days[-1]),
         )
-        yield Finding("erasure_ends_days", Level.CONFIRM, text, is_advisory=True)
+        yield Finding("erasure_ends_days", Level.CONFIRM, text)
 
 
 def list_obstacles(office: Office, person: Person, today: date | None = None) -> Iterator[Message]:

@@ -156,7 +156,7 @@ def ask_about_column(office: Office, column: ColumnQuestion) -> Question:
     message = join_messages(" ", column.doubt, remedy).in_browser(column.doubt)
     return Question(
         f"column:{column.column}",
-        Finding("column_doubtful", Level.CONFIRM, message, column.is_advisory),
+        Finding("column_doubtful", Level.CONFIRM, message),
         column.field,
         changes_documents=column.field != FEE or office.settings.has_fees,
     )

@@ -58,7 +58,7 @@ def _describe_reversal(person: Person, item: ReplacedValue) -> Finding:
             name=person.member.name,
             day=new[0].first_day,
         )
-        return Finding("mandate_restored", Level.CONFIRM, text, is_advisory=True)
+        return Finding("mandate_restored", Level.CONFIRM, text)
     points = {span.point for span in set(old) ^ set(new)}
     before, after = (
         join_messages("; ", *parts) if parts else Message("no entry")
@@ -73,7 +73,7 @@ def _describe_reversal(person: Person, item: ReplacedValue) -> Finding:
         before=before,
         after=after,
     )
-    return Finding("table_reverts_member", Level.CONFIRM, text, is_advisory=True)
+    return Finding("table_reverts_member", Level.CONFIRM, text)
 
 
 def _describe_span(subject: str, span: Span) -> Message | str:

@@ -170,8 +170,8 @@ def test_a_debit_that_a_correction_takes_back_is_reported(own, cents, warns):
     do(own, ClosePeriod(JUNE))
     do(own, AddManualRow("1", cents, "Wrong reading", JUNE))
     before = CreateBankFiles().plan(Office.open(own), JULY_3)
-    advisory = [item.code for item in before.findings if item.is_advisory]
-    assert ("debit_corrected" in advisory) == warns
+    codes = [item.code for item in before.questions]
+    assert ("debit_corrected" in codes) == warns
     if cents == -500:  # The remedy leaves nothing of the debit.
         do(own, ClosePeriod(JULY), AUGUST_3)
         after = CreateBankFiles().plan(Office.open(own), AUGUST_3)

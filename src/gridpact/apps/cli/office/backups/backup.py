@@ -11,7 +11,7 @@ import typer
 from gridpact.apps.cli.office.commands import Folder
 from gridpact.apps.cli.office.final_copy import copy_afterwards
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import progress_bar
 
@@ -71,6 +71,7 @@ def confirm_restore(
         ),
     ] = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Confirm that you have checked a restored backup, so that it issues documents again.
 
@@ -86,7 +87,10 @@ def confirm_restore(
     from gridpact.community.modes.lookup import get_mode
 
     output = JsonOutput(command, as_json)
-    runner, action = Runner(command, folder), ConfirmRestore(last_number, no_lost_cancellations)
+    runner, action = (
+        Runner(command, folder, accept=accept),
+        ConfirmRestore(last_number, no_lost_cancellations),
+    )
     office, outcome = runner.office, runner.apply(action, runner.plan(action))
     end_restored_access(folder)
     issuers = {"", *(parse_issuer(number.strip()) for number in (last_number or "").split(","))}

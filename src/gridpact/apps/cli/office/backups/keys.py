@@ -14,7 +14,7 @@ from gridpact.apps.cli.office.commands import (
     ask_twice,
     print_recovery_code,
 )
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.core.errors import InputError, Problem
 
 
@@ -47,6 +47,7 @@ def key(
         Path | None,
         typer.Option(help="File with the passphrase of the office's new key. Default: ask."),
     ] = None,
+    accept: Accept = None,
 ) -> None:
     """Replace the office's signing key, passphrase and recovery code, or a member's key.
 
@@ -68,7 +69,9 @@ def key(
         raise InputError([Problem("--recover" if lost else "--new-passphrase-file", text)])
     member_key = None if public_key is None else _read_key(public_key, "--public-key")
     # A restored backup needs the current key before it can take later members back.
-    runner = Runner(command, folder, passphrase_file, may_lack_members=member is None)
+    runner = Runner(
+        command, folder, passphrase_file, may_lack_members=member is None, accept=accept
+    )
     if member is None:
         _replace_office_key(runner, passphrase_file, new_passphrase_file, is_lost=lost)
     elif resume:

@@ -15,7 +15,7 @@ from gridpact.apps.cli.office.backups.target_input import (
 )
 from gridpact.apps.cli.office.commands import Passphrase, lock_office, unlock_office_key
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, progress_bar
 from gridpact.core.errors import InputError, Problem
@@ -55,6 +55,7 @@ def copy(
     recover: Recover = False,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Update and check the encrypted copy of the office's database, or choose its destination.
 
@@ -86,10 +87,10 @@ def copy(
     findings: list[Finding] = []
     if to is not None:
         target = None if to.strip().lower() == "none" else read_target(to)
-        runner = Runner(command, folder, passphrase_file, quiet=as_json)
+        runner = Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
         lines, findings = _choose_target(runner, target), runner.findings
     elif release or replace:
-        runner = Runner(command, folder, passphrase_file, quiet=as_json)
+        runner = Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
         lines, findings = _decide(runner, releases=release), runner.findings
     elif repair:
         lines = _repair(folder, passphrase_file)

@@ -10,12 +10,14 @@ import typer
 
 from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, Passphrase, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import file_bytes
 from gridpact.core.units import NANO_PER_CENT
 
 PDF_BYTES_MAX = 50 * 2**20
+
+_ACCEPTED = "entry_accepted"
 
 
 def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) -> None:
@@ -93,14 +95,17 @@ def recover(
     from gridpact.community.actions.backups.unrecorded import RecoverDocuments
 
     output = JsonOutput(command, as_json)
-    runner = Runner(command, folder, passphrase_file, may_lack_members=True)
+    entries = [word for word in accept or () if word != _ACCEPTED]
+    # Naming an entry answers the question about it, whereas `all` may cover a forged one.
+    codes = accept if "all" in entries else [_ACCEPTED]
+    runner = Runner(command, folder, passphrase_file, may_lack_members=True, accept=codes)
     paths = [
         file
         for path in pdfs or ()
         for file in (sorted(path.rglob("*.pdf")) if path.is_dir() else [path])
     ]
     files = {str(path): file_bytes(path, PDF_BYTES_MAX) for path in paths}
-    outcome = runner.run(RecoverDocuments(files, accept or [], day.date() if day else None))
+    outcome = runner.run(RecoverDocuments(files, entries, day.date() if day else None))
     typer.echo(" ".join([str(outcome.summary), *outcome.result]))
     output.print(recovered=outcome.result, findings=runner.encode_findings())
 
@@ -118,6 +123,7 @@ def reverse(
     passphrase_file: Passphrase = None,
     dry_run: DryRun = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Take back documents, bookings and members on the ledger that the office did not enter.
 
@@ -126,7 +132,7 @@ def reverse(
     from gridpact.community.actions.backups.unrecorded import ReverseEntries
 
     output = JsonOutput(command, as_json)
-    runner = Runner(command, folder, passphrase_file, may_lack_members=True)
+    runner = Runner(command, folder, passphrase_file, may_lack_members=True, accept=accept)
     action = ReverseEntries(ids or [])
     plan = action.plan(runner.office, runner.session.today) if dry_run else runner.plan(action)
     runner.report(plan.findings)

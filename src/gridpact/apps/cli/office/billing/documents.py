@@ -16,7 +16,7 @@ from gridpact.apps.cli.office.commands import (
     Passphrase,
 )
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, Strict
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -47,6 +47,7 @@ def close(
     ] = None,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Close a billing period, and issue its invoices and credit notes as numbered PDFs.
 
@@ -62,7 +63,7 @@ def close(
     if compare and not dry_run:
         raise InputError([Problem("--compare", "A comparison issues nothing. Add --dry-run.")])
     output = JsonOutput(command, as_json)
-    runner = Runner(command, folder, passphrase_file, strict=strict)
+    runner = Runner(command, folder, passphrase_file, strict=strict, accept=accept)
     office, action = runner.office, ClosePeriod(period, day and day.date())
     office = assume_billed(office, period) if compare else office
     # A dry run must not even complete an interrupted command.
@@ -117,6 +118,7 @@ def cancel(
     passphrase_file: Passphrase = None,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Cancel an invoice or credit note with a numbered cancellation that reverses its amount.
 
@@ -126,7 +128,7 @@ def cancel(
     from gridpact.community.office import command_line
 
     output = JsonOutput(command, as_json)
-    runner = Runner(command, folder, passphrase_file, strict=strict)
+    runner = Runner(command, folder, passphrase_file, strict=strict, accept=accept)
     page, period = runner.run(CancelDocument(number)).result
     typer.echo(f"{number} is cancelled by {page}")
     again = command_line("close", folder, period)

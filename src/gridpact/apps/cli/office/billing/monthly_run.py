@@ -8,7 +8,7 @@ import typer
 
 from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, Passphrase
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import PasswordFile, Runner, Strict, read_mail_password
+from gridpact.apps.cli.office.runner import Accept, PasswordFile, Runner, Strict, read_mail_password
 from gridpact.apps.cli.options import Json
 
 
@@ -21,6 +21,7 @@ def run(
     dry_run: DryRun = False,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Approve the monthly run: issue and send a period's documents, write SEPA files, back up.
 
@@ -35,7 +36,7 @@ def run(
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
-    runner = Runner(command, folder, passphrase_file, strict=strict)
+    runner = Runner(command, folder, passphrase_file, strict=strict, accept=accept)
     runner.session.read_mail_password = lambda: read_mail_password(password_file)
     office, stored = runner.office, read_runs(folder).get(period)
     pending = stored.pending if stored else ()

@@ -9,7 +9,7 @@ import typer
 
 from gridpact.apps.cli.office.commands import DryRun, Folder
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import PasswordFile, Runner, Strict, read_mail_password
+from gridpact.apps.cli.office.runner import Accept, PasswordFile, Runner, Strict, read_mail_password
 from gridpact.apps.cli.options import Json
 
 
@@ -24,6 +24,7 @@ def send(
     dry_run: DryRun = False,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """E-mail a period's invoices and credit notes, and list those that must be printed.
 
@@ -36,7 +37,10 @@ def send(
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
-    runner, action = Runner(command, folder, strict=strict), SendDocuments(period, again or ())
+    runner, action = (
+        Runner(command, folder, strict=strict, accept=accept),
+        SendDocuments(period, again or ()),
+    )
     runner.session.read_mail_password = lambda: read_mail_password(password_file)
     plan = runner.plan(action)
     runner.report(plan.findings)

@@ -8,7 +8,7 @@ from typing import Annotated, Literal
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, open_office
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
@@ -65,6 +65,7 @@ def table(
     save: Annotated[
         Path | None, typer.Option(help="Check this file, and make it the community's table.")
     ] = None,
+    accept: Accept = None,
 ) -> None:
     """Print the table of accounts and tax keys, or replace it with an edited copy.
 
@@ -77,7 +78,11 @@ def table(
     if save and chart:
         raise InputError([Problem("--chart", "Give either --chart or --save.")])
     if save:
-        typer.echo(Runner(command, folder).run(SaveAccountTable(program, read_text(save))).summary)
+        typer.echo(
+            Runner(command, folder, accept=accept)
+            .run(SaveAccountTable(program, read_text(save)))
+            .summary
+        )
         return
     own = open_office(folder).folder
     typer.echo(read_chart(program, chart) if chart else read_table_text(own, program), nl=False)

@@ -11,7 +11,7 @@ import typer
 
 from gridpact.apps.cli.office.books.reports import YearFilter, print_parts, print_records
 from gridpact.apps.cli.office.commands import Folder, open_office
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -63,6 +63,7 @@ def add(
     vat: Vat = "0",
     neutral: Neutral = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Record income or a cost that does not appear on the bank statement.
 
@@ -77,7 +78,7 @@ def add(
     if not (cents := _parse_decimal(amount, digits=9, decimals=2)):
         message = f"{amount!r} is not a positive amount. Write it like 1250 or 12.50."
         raise InputError([Problem(option, message)])
-    runner = Runner(command, folder, quiet=as_json)
+    runner = Runner(command, folder, quiet=as_json, accept=accept)
     booked, kind = (
         day.date() if day else runner.session.today,
         _parse_category(category, vat, neutral),
@@ -95,6 +96,7 @@ def categorize(
     vat: Vat = "0",
     neutral: Neutral = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Set or replace the category and VAT rate of a bank or cash entry.
 
@@ -102,14 +104,18 @@ def categorize(
     """
     from gridpact.community.actions.books.entries import CategorizeEntry
 
-    runner = Runner(command, folder, quiet=as_json)
+    runner = Runner(command, folder, quiet=as_json, accept=accept)
     runner.run(CategorizeEntry(voucher, _parse_category(category, vat, neutral)))
     _print_entries(runner.office, as_json, voucher, findings=runner.encode_findings())
 
 
 @entry.command()
 def reverse(
-    command: typer.Context, folder: Folder, voucher: Voucher, as_json: Json = False
+    command: typer.Context,
+    folder: Folder,
+    voucher: Voucher,
+    as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Reverse a cash entry by posting its opposite on the same day.
 
@@ -117,7 +123,7 @@ def reverse(
     """
     from gridpact.community.actions.books.entries import ReverseEntry
 
-    runner = Runner(command, folder, quiet=as_json)
+    runner = Runner(command, folder, quiet=as_json, accept=accept)
     runner.run(ReverseEntry(voucher))
     _print_entries(runner.office, as_json, voucher)
 

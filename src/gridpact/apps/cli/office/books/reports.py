@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, open_office
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar
 from gridpact.community import clock
@@ -153,6 +153,7 @@ def sales(
         typer.Option(metavar="INVOICE", help="First remove an invoice's mark as paid directly."),
     ] = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Show sellers' statements: the invoices in their names, and what was collected and paid out.
 
@@ -167,7 +168,7 @@ def sales(
     from gridpact.core.output_files import replace_output
     from gridpact.core.text.translation import Translator
 
-    runner = Runner(command, folder, quiet=as_json) if paid or unpaid else None
+    runner = Runner(command, folder, quiet=as_json, accept=accept) if paid or unpaid else None
     office = runner.office if runner else open_office(folder)
     records, settings, today = read_records(office), office.settings, clock.today(office)
     seller = seller and records.find_member(seller)

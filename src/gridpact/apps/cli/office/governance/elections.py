@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.apps.cli.votes import Back, Ballot, print_vote, read_ballot
@@ -26,6 +26,7 @@ def vote(
     ballot: Ballot = None,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Show or change a member's ballot, and the validator for which its conduct counts.
 
@@ -36,7 +37,11 @@ def vote(
     from gridpact.community.views.governance.elections import read_vote
 
     is_change = back is not None or ballot is not None
-    runner = Runner(command, folder, passphrase_file, quiet=as_json) if is_change else None
+    runner = (
+        Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
+        if is_change
+        else None
+    )
     office = runner.office if runner else open_office(folder)
     _require_election(office.view)
     person = person_named(read_people(folder), member, "MEMBER")

@@ -13,7 +13,7 @@ import typer
 
 from gridpact.apps.cli.office.books.reports import print_parts, print_records
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
@@ -100,6 +100,7 @@ def supplier(
     clear: Annotated[bool, typer.Option("--clear", help="Remove the stored prices.")] = False,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Show or enter the prices of a member's own supplier, with which savings are compared.
 
@@ -113,7 +114,7 @@ def supplier(
     from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
     person = person_named(read_people(folder), member, "member")
     first_day = first.date() if first else None
     day = first_day or date.max

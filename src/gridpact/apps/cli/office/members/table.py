@@ -14,7 +14,7 @@ from gridpact.apps.cli.office.commands import (
     Passphrase,
 )
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, Strict
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -38,6 +38,7 @@ def members(
     dry_run: DryRun = False,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Import the member table: register new members, update others, and re-settle affected days.
 
@@ -49,7 +50,12 @@ def members(
 
     output = JsonOutput(command, as_json)
     runner = Runner(
-        command, folder, passphrase_file, strict=strict, may_lack_members=is_restored(folder)
+        command,
+        folder,
+        passphrase_file,
+        strict=strict,
+        may_lack_members=is_restored(folder),
+        accept=accept,
     )
     plan = runner.plan(action := ImportMembers(table, _parse_columns(columns or [])))
     update = plan.preview
@@ -94,6 +100,7 @@ def forget(
     name: Annotated[str, typer.Argument(help="Name or number of the member.")],
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Erase a former member's personal data: readings, bill lines, address and keys.
 
@@ -107,7 +114,7 @@ def forget(
     from gridpact.community.office import command_line
 
     output = JsonOutput(command, as_json)
-    runner, action = Runner(command, folder, passphrase_file), EraseMember(name)
+    runner, action = Runner(command, folder, passphrase_file, accept=accept), EraseMember(name)
     outcome = runner.apply(action, runner.plan(action))
     remove_forgotten(folder)
     if (removed := outcome.result.removed) is not None:

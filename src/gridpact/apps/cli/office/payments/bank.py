@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
-from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, Strict
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError
@@ -79,6 +79,7 @@ def sepa(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Write the files with the direct debits and payouts that are due, to send to the bank.
 
@@ -86,7 +87,7 @@ def sepa(
 
     Example: `gridpact community bank sepa sonnfeld`
     """
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     _print(_create_files(runner), as_json, runner)
 
 
@@ -109,6 +110,7 @@ def import_(
     account: OtherAccount = None,
     columns: Columns = None,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Book bank statements: match their entries to invoices, and list those that need a decision.
 
@@ -119,7 +121,7 @@ def import_(
     from gridpact.community.banking.readers.mapping import ColumnQuestionError
     from gridpact.community.payments.balances import unconfirmed_refunds
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     references, paid = _split_assignments(meant or ())
     answers = {
         "direction": direction,
@@ -167,6 +169,7 @@ def assign(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Assign a bank entry to an invoice, or reassign it.
 
@@ -182,6 +185,7 @@ def assign(
         strict=strict,
         as_json=as_json,
         passphrase_file=passphrase_file,
+        accept=accept,
     )
 
 
@@ -192,6 +196,7 @@ def ignore(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Mark a bank entry as paying no invoice.
 
@@ -205,6 +210,7 @@ def ignore(
         strict=strict,
         as_json=as_json,
         passphrase_file=passphrase_file,
+        accept=accept,
     )
 
 
@@ -215,6 +221,7 @@ def duplicate(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Mark a bank entry as a duplicate of an earlier one, so that its money counts once.
 
@@ -228,6 +235,7 @@ def duplicate(
         strict=strict,
         as_json=as_json,
         passphrase_file=passphrase_file,
+        accept=accept,
     )
 
 
@@ -238,6 +246,7 @@ def undo(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Reverse a booking or a write-off.
 
@@ -245,7 +254,7 @@ def undo(
     """
     from gridpact.community.actions.payments.bank import UndoBookings
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     undone = runner.run(UndoBookings(entries)).result
     output = _report_entries(runner.office, undone, "Nothing was left to undo.", is_undone=True)
     _print(output, as_json, runner)
@@ -258,6 +267,7 @@ def refund(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Have the next bank file refund an overpayment, or make a held payout.
 
@@ -266,7 +276,7 @@ def refund(
     from gridpact.apps.cli.office.payments.pay_report import encode_item
     from gridpact.community.actions.payments.bank import ConfirmRefunds
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     items = runner.run(ConfirmRefunds(invoices)).result
     by_hand = sum(finding.code == "member_erased" for finding in runner.findings)
     lines = [*_make_printer(runner.office).format_confirmations(items, by_hand < len(items))]
@@ -280,6 +290,7 @@ def write_off(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Write off what is open of an invoice, with its VAT.
 
@@ -287,7 +298,7 @@ def write_off(
     """
     from gridpact.community.actions.payments.bank import WriteOff
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     entries = runner.run(WriteOff(invoices)).result
     output = _report_entries(runner.office, entries, "Nothing is open to write off.")
     _print(output, as_json, runner)
@@ -302,12 +313,13 @@ def return_reason(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Enter the reason of a returned direct debit, if the statement gave none.
 
     Example: `gridpact community bank return-reason sonnfeld E17=AM04`
     """
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     _print(_enter_reason(runner, reason), as_json, runner)
 
 
@@ -318,12 +330,13 @@ def withdraw(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Withdraw a bank file that was lost or rejected, so that its payments are open again.
 
     Example: `gridpact community bank withdraw sonnfeld FILE`
     """
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     _print(_withdraw_file(runner, file.name), as_json, runner)
 
 
@@ -339,12 +352,13 @@ def not_executed(
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Open the amount of a debit or payout again that the bank left out of a file.
 
     Example: `gridpact community bank not-executed sonnfeld 2026-0004`
     """
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     _print(_mark_not_executed(runner, payment), as_json, runner)
 
 

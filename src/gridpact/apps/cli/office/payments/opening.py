@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 
@@ -41,6 +41,7 @@ def opening(
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only list the balances.")] = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Enter or correct members' opening balances or shares, or the balance of bank or cash.
 
@@ -56,7 +57,7 @@ def opening(
     from gridpact.community.actions.payments.shares import SetShares
     from gridpact.energy.tables.dialect import decode_text
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
     text = decode_text(table.read_bytes())
     accounts, text = ({}, text) if shares else split_account_lines(runner.office, text)
     of_accounts = SetAccountBalances(accounts, day.date())

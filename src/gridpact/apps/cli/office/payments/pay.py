@@ -9,7 +9,7 @@ import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase
 from gridpact.apps.cli.office.payments import bank
-from gridpact.apps.cli.office.runner import Strict
+from gridpact.apps.cli.office.runner import Accept, Strict
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -73,6 +73,7 @@ def pay(
     account: bank.OtherAccount = None,
     columns: bank.Columns = None,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Book bank statements or, without any, write SEPA files for direct debits and payouts.
 
@@ -86,7 +87,7 @@ def pay(
             "--reason, --not-at-bank, --not-executed, --unmatched and --list."
         )
         raise InputError([Problem("pay", text)])
-    common = strict, as_json, passphrase_file
+    common = strict, as_json, passphrase_file, accept
     if list_all or list_open:
         bank.list_(folder, list_open, as_json)
     elif books:
@@ -102,6 +103,7 @@ def pay(
             *answers,
             columns=columns,
             passphrase_file=passphrase_file,
+            accept=accept,
         )
     elif undone:
         bank.undo(command, folder, undone, *common)

@@ -8,7 +8,7 @@ import typer
 
 from gridpact.apps.cli.office.books.reports import print_records
 from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder
-from gridpact.apps.cli.office.runner import PasswordFile, Runner, read_mail_password
+from gridpact.apps.cli.office.runner import Accept, PasswordFile, Runner, read_mail_password
 from gridpact.apps.cli.options import Json
 
 if TYPE_CHECKING:
@@ -25,6 +25,7 @@ def remind(
     password_file: PasswordFile = None,
     dry_run: DryRun = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Write and record a payment reminder for each member with overdue invoices.
 
@@ -38,7 +39,10 @@ def remind(
     from gridpact.community.payments.balances import booked_until
     from gridpact.community.views.payments.reminders import path_of
 
-    runner, password = Runner(command, folder, quiet=as_json), read_mail_password(password_file)
+    runner, password = (
+        Runner(command, folder, quiet=as_json, accept=accept),
+        read_mail_password(password_file),
+    )
     runner.session.read_mail_password = lambda: password
     office, plan = runner.office, runner.plan(action := Remind(days))
     records, letters, skipped = plan.preview

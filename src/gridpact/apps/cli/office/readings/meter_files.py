@@ -18,7 +18,7 @@ from gridpact.apps.cli.office.commands import (
     Passphrase,
 )
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, Strict
 from gridpact.apps.cli.options import Json
 
 if TYPE_CHECKING:
@@ -40,6 +40,7 @@ def import_(
     dry_run: DryRun = False,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Read meter files or the grid operator's reports, and settle the days that are complete.
 
@@ -72,7 +73,7 @@ def import_(
         keys = profile_keys(settings or [])
         import_for_witness(folder, files, keys, output, dry_run=dry_run, strict=strict)
         return
-    runner = Runner(command, folder, passphrase_file, strict=strict)
+    runner = Runner(command, folder, passphrase_file, strict=strict, accept=accept)
     office, today = runner.office, runner.session.today
     action, planned = read_with_questions(
         lambda keys: (item := ImportReadings(files, estimate, keys), item.plan(office, today)),

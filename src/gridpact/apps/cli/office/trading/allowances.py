@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.office.trading.market_options import parse_assignments
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows
@@ -44,6 +44,7 @@ def allowances(
     ] = None,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Show members' carbon allowances, emissions and fines, or start, change or end the scheme.
 
@@ -62,7 +63,7 @@ def allowances(
         raise InputError([Problem("MEMBER", "the terms hold for all members; leave it out")])
     proposal = None
     if changes:
-        runner = Runner(command, folder, passphrase_file, quiet=as_json)
+        runner = Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
         proposal = runner.run(ChangeAllowances(parse_assignments(changes))).result
     if proposal and not as_json:
         print_proposals([proposal])

@@ -13,7 +13,7 @@ from gridpact.apps.cli.instructions import (
     print_instructions,
 )
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
 
 
@@ -25,6 +25,7 @@ def instruct(
     file: InstructionsFile = None,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Show or change the standing instructions by which a member's agent trades.
 
@@ -36,7 +37,11 @@ def instruct(
     from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.trading.agents import read_instructions
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json) if changes or file else None
+    runner = (
+        Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
+        if changes or file
+        else None
+    )
     office = runner.office if runner else open_office(folder)
     person = person_named(read_people(folder), member, "MEMBER")
     given = {} if file else read_instructions(office, person)

@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.core.errors import InputError, Problem
 
 
@@ -27,6 +27,7 @@ def meter(
         bool, typer.Option("--revoke", help="Revoke the device's key without issuing another.")
     ] = False,
     passphrase_file: Passphrase = None,
+    accept: Accept = None,
 ) -> None:
     """Issue a key to a member's new or replaced meter device, or revoke it.
 
@@ -42,7 +43,7 @@ def meter(
     if server is not None and not re.fullmatch(r"https?://[!-.0-~][!-~]*", server):
         text = f"{server!r} is not a URL; write it like https://energy.example.org"
         raise InputError([Problem("--server", text)])
-    runner = Runner(command, folder, passphrase_file)
+    runner = Runner(command, folder, passphrase_file, accept=accept)
     runner.office.require_trading()
     person = person_named(read_people(folder), member, member)
     if server is None:

@@ -9,7 +9,7 @@ import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, Strict
 from gridpact.apps.cli.office.trading.market_options import parse_assignments
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
@@ -47,6 +47,7 @@ def terms(
     passphrase_file: Passphrase = None,
     strict: Strict = False,
     as_json: Json = False,
+    accept: Accept = None,
 ) -> None:
     """Show the market terms of a trading community, or change them from a future day.
 
@@ -70,7 +71,9 @@ def terms(
         _print_terms(history, market)
         output.print(terms=_encode_terms(history, market), findings=[])
         return
-    runner = Runner(command, folder, passphrase_file, strict=strict) if changes else None
+    runner = (
+        Runner(command, folder, passphrase_file, strict=strict, accept=accept) if changes else None
+    )
     office = runner.office if runner else open_office(folder)
     office.require_trading()
     action = ChangeTerms(parse_assignments(changes or []), first_day and first_day.date())
