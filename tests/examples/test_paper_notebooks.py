@@ -66,12 +66,19 @@ def test_a_notebook_is_stored_with_its_figure_and_linked(key):
         assert f"examples/papers/{key}.ipynb" in (ROOT / page).read_text("utf-8")
 
 
-@pytest.mark.parametrize(
-    ("page", "energy_kwh"), [("README.md", [3, 2, 2]), ("docs/how-to/python.md", [3, 1, 1])]
-)
-def test_the_first_python_example_of_a_page_runs(page, energy_kwh, monkeypatch):
+def read_first_example(page):
+    return re.search(r"(?s)```python\n(.*?)```", (ROOT / page).read_text("utf-8"))[1]
+
+
+def test_the_first_example_of_the_python_guide_runs(monkeypatch):
     monkeypatch.chdir(ROOT)
     names = {}
-    exec(re.search(r"(?s)```python\n(.*?)```", (ROOT / page).read_text("utf-8"))[1], names)  # noqa: S102
+    exec(read_first_example("docs/how-to/python.md"), names)  # noqa: S102
     trades = names["trades"] if "trades" in names else names["tables"]["trades"]
-    assert trades["energy_kwh"].to_list() == energy_kwh
+    assert trades["energy_kwh"].to_list() == [3, 1, 1]
+
+
+def test_the_example_of_the_readme_prints_what_its_comment_says(capsys):
+    code = read_first_example("README.md")
+    exec(code, {})  # noqa: S102
+    assert capsys.readouterr().out == code.rpartition("# ")[2]

@@ -123,9 +123,9 @@ def test_every_command_and_module_of_a_page_exists(key):
 
 
 @pytest.mark.parametrize("key", KEYS)
-@pytest.mark.parametrize("heading", ["Try it", MARKET])
-def test_the_readme_has_the_examples_of_each_page(key, heading):
-    assert f"`{read_example(key, heading)}`" in (ROOT / "README.md").read_text("utf-8")
+def test_the_readme_has_one_example_of_each_page(key):
+    readme = (ROOT / "README.md").read_text("utf-8")
+    assert sum(f"`{read_example(key, heading)}`" in readme for heading in ("Try it", MARKET)) == 1
 
 
 @pytest.mark.parametrize(
