@@ -146,9 +146,8 @@ class _LazyCommands(MutableMapping[str, Any]):
 
 
 def _make_group(name: str, group: Group) -> LazyGroup:
-    return LazyGroup(
-        group, name=name, help=group.summary, no_args_is_help=True, rich_markup_mode="markdown"
-    )
+    text = f"{group.summary}\n\n{group.details}".strip()
+    return LazyGroup(group, name=name, help=text, no_args_is_help=True, rich_markup_mode="markdown")
 
 
 def _load(name: str, command: Command) -> Any:

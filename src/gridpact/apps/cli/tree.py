@@ -35,6 +35,8 @@ class Group(NamedTuple):
     """Its visible commands by heading and name, in the order of `--help`."""
     hidden: Mapping[str, Command] = {}
     """Former spellings, which keep working but are never shown, suggested or completed."""
+    details: str = ""
+    """Markdown that its own `--help` shows between the summary and the commands."""
 
     @property
     def visible(self) -> dict[str, Command | Group]:
@@ -310,6 +312,11 @@ _COMMUNITY = Group(
         },
     },
     hidden={"pay": Command("office.payments.pay:pay", "")},
+    details=(
+        "An ordinary month needs four commands: `import` reads the meter files, `status` shows "
+        "what is missing, `run` issues and sends the invoices and writes the bank files, and "
+        "`bank import` books the bank's statement."
+    ),
 )
 
 _MARKET = Group(

@@ -52,6 +52,13 @@ def test_at_most_seventeen_commands_are_visible():
     assert "pay" in set(find("community").list_commands(None)) - set(list_visible("community"))
 
 
+def test_the_help_of_community_begins_with_the_commands_of_a_month():
+    introduction = " ".join(call("community", "--help").out.partition("Options")[0].split())
+    for name in ("import", "status", "run", "bank import"):
+        assert f" {name} " in introduction
+        assert not find(f"community {name}").hidden
+
+
 @pytest.mark.parametrize("group", GROUPS)
 def test_each_summary_fits_on_one_line_of_80_columns(group):
     names = list_visible(group)
