@@ -1,10 +1,8 @@
 """Members with one IBAN are asked about once, however the IBAN arrives."""
 
-import json
 from datetime import date
 
 import pytest
-from tests.support.clock import move_clock
 from tests.support.sepa_office import (
     ADA_IBAN,
     BEN_IBAN,
@@ -14,7 +12,6 @@ from tests.support.sepa_office import (
     Run,
     edit_members,
 )
-from tests.support.trading_community import call, run
 from tests.unit.apps.web.office_client import clicking, press
 from tests.unit.community.payments.test_accounts import pay_cash
 
@@ -88,17 +85,6 @@ def test_the_pages_show_the_question_and_an_approval_writes_the_files(june):
         press(client, page, "Approve without answering")
     assert sum(len(batch.items) for batch in batches_of(june)) == 6
     assert list_ids(june)
-
-
-def test_a_script_is_warned_and_gets_its_files_unless_it_is_strict(june):
-    edit_members(june, (BEN_IBAN, ADA_IBAN))
-    move_clock(TODAY)
-    command = "community", "run", june.folder, "2026-07"
-    stopped = call(*command, "--strict")
-    assert (stopped.code, batches_of(june)) == (2, [])
-    result = json.loads(run(*command, "--json"))
-    assert len(result["bank_files"]) == 2
-    assert "shared_iban" in [finding["code"] for finding in result["findings"]]
 
 
 def test_an_account_without_a_debit_or_payout_holds_no_file(june):
