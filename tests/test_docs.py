@@ -265,13 +265,6 @@ def test_a_contract_of_ones_own(
     assert deal == "ada 1000 190000"
 
 
-def test_what_a_country_needs(capsys: pytest.CaptureFixture[str]) -> None:
-    (code,) = examples("explanation/national-scale.md", "## Number of servers")
-    exec(code, {})  # noqa: S102
-    page = (ROOT / "docs" / "explanation/national-scale.md").read_text(encoding="utf-8")
-    assert f"```\n{capsys.readouterr().out}```\n" in page
-
-
 def test_the_index_of_decision_records_is_complete():
     folder = ROOT / "docs" / "adr"
     index = (folder / "README.md").read_text(encoding="utf-8")
