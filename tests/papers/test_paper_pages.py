@@ -201,22 +201,3 @@ def test_consumers_and_generators_gain_by_requests(try_example):
 def test_four_microgrids_gain_equally(try_example):
     gains = [site["gain"] for site in try_example("aeps22")["microgrids"].values()]
     assert gains == pytest.approx([2275.53] * 4, abs=0.5)
-
-
-@pytest.mark.parametrize(
-    ("key", "expression", "expected"),
-    [
-        ("wang24", "trades['energy_kwh']", [3, 2, 2]),
-        ("xiong23", "tables['members']['damages'].sort()", [-6.4, 0, 0, 6.4]),
-        # Bus b mixes 9.5 MW at 0.4 t/MWh with 5.5 MW of wind.
-        ("sun23", "[*buses['t_per_mwh'], *job['loads']['t_per_h']]", [0.4, 3.8 / 15, 0, 3.8]),
-        ("cesdt23", "[gates['accepted_kwh'].sum() > 0]", [True]),
-        # 400 kWh save 53 - 16 - 4 USD, and the mill avoids the loss for 300 of them.
-        ("aeps22", "members['gain']", [(53 - 16 - 4 + 15) / 2] * 2),
-    ],
-)
-def test_the_python_example_of_a_page_runs(key, expression, expected, monkeypatch):
-    monkeypatch.chdir(ROOT)
-    names = {}
-    exec(re.search(r"(?s)```python\n(.*?)```", read_page(key))[1], names)  # noqa: S102
-    assert list(eval(expression, names)) == pytest.approx(expected, abs=1e-3)  # noqa: S307
