@@ -1,16 +1,16 @@
-"""Measure the false alarms of the checks of readings' shapes, and their detection of faults.
+"""Measure the questions that true readings raise in an import, and those that faults raise.
 
-    python tools/measure_checks.py [HOMES.csv]
+    python tools/measure_checks.py [HOMES.csv ...]
 
-The bundled homes are always used. HOMES.csv adds a year of others: an hour per row, a timestamp in
-the first column, and kWh in the columns `load_N` and `pv_N`.
+Without a file, the bundled homes are used. A file has a year of homes: an hour per row, a timestamp
+in the first column, and kWh in the columns `load_N` and `pv_N`.
 """
 
 from __future__ import annotations
 
 import csv
 import sys
-from collections import Counter, defaultdict
+from collections import Counter
 from datetime import date, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,12 +18,18 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 import gridpact
+from gridpact.community.findings import Level
 from gridpact.community.invoicing.types import Party
 from gridpact.community.member_types import Holding, Member
 from gridpact.community.members.terms import point_id
-from gridpact.community.readings.amounts import CONSUMPTION, FEED_IN, HISTORY_DAYS, sum_intervals
-from gridpact.community.readings.shapes import SILENT_DAYS, check_shapes
-from gridpact.energy.metering.plausibility import find_dropouts
+from gridpact.community.readings.amounts import (
+    CONSUMPTION,
+    FEED_IN,
+    HISTORY_DAYS,
+    compare_amounts,
+    sum_intervals,
+)
+from gridpact.community.readings.shapes import check_shapes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -33,8 +39,6 @@ if TYPE_CHECKING:
 
     Meter = dict[int, IntArray]
     """Wh by direction, with a row per day."""
-    Report = tuple[str, str]
-    """A finding's code and text. The text tells a planted fault from a false alarm beside it."""
 
 DATA = Path(gridpact.__file__).parent / "data"
 FIRST, MONTH = date(2017, 1, 1), 30
@@ -50,15 +54,47 @@ def swap(meter: Meter) -> Meter:
     return {CONSUMPTION: meter[FEED_IN], FEED_IN: meter[CONSUMPTION]}
 
 
+def add_load(hourly_w: list[int], every_days: int = 1) -> Callable[[Meter], Meter]:
+    """Return the change that adds a device with this power in each hour of a day."""
+
+    def change(meter: Meter) -> Meter:
+        wh = meter[CONSUMPTION].copy()
+        per_hour = wh.shape[1] // 24
+        wh[::every_days] += np.repeat(hourly_w, per_hour) // per_hour
+        return {CONSUMPTION: wh}
+
+    return change
+
+
+def leave_home(meter: Meter) -> Meter:
+    """Keep only the base load."""
+    wh = meter[CONSUMPTION]
+    return {CONSUMPTION: wh.clip(0, int(np.quantile(wh[:, : wh.shape[1] // 4], 0.25)))}
+
+
 FAULTS: dict[str, Callable[[Meter], Meter]] = {
     "consumption as a register": lambda m: {CONSUMPTION: _add_up(m[CONSUMPTION])},
-    "feed-in as a register": lambda m: {FEED_IN: _add_up(m[FEED_IN])},
     "swapped directions": swap,
     "feed-in 12 hours late": lambda m: {FEED_IN: np.roll(m[FEED_IN], m[FEED_IN].shape[1] // 2, 1)},
-    **{f"consumption x {factor}": scale(CONSUMPTION, factor) for factor in (0.1, 0.25, 4, 10)},
-    **{f"feed-in x {factor}": scale(FEED_IN, factor) for factor in (0, 0.1, 4, 10)},
+    # A factor of 4.1 or 10.1 leaves no trace in the last digits of the values.
+    **{f"consumption x {n}": scale(CONSUMPTION, n) for n in (0.001, 0.1, 4, 4.1, 10, 10.1, 1000)},
+    **{f"feed-in x {n}": scale(FEED_IN, n) for n in (4, 10)},
 }
 """Each fault returns the series that it changes, and raises KeyError if the meter lacks one."""
+CHANGES: dict[str, Callable[[Meter], Meter]] = {
+    "no fault: a holiday": leave_home,
+    "no fault: a new car": add_load([0] * 18 + [11_000] * 3 + [0] * 3, every_days=2),
+    "no fault: a new heat pump": add_load([2_000, 1_500, 0] * 8),
+}
+"""Changes in a household's life, which should raise no question."""
+DELIVERIES = {
+    "a day": (1, 0, HISTORY_DAYS),
+    "a month": (MONTH, 0, HISTORY_DAYS),
+    "its last 10 days": (MONTH, MONTH - 10, HISTORY_DAYS),
+    "a first month": (MONTH, 0, 0),
+    "its last 10": (MONTH, MONTH - 10, 0),
+}
+"""The days in a file, the number of true ones before the fault, and the days that are stored."""
 
 
 def _add_up(wh: IntArray) -> IntArray:
@@ -66,21 +102,18 @@ def _add_up(wh: IntArray) -> IntArray:
 
 
 class Community:
-    """Meters whose readings are delivered to `check_shapes` as an import would."""
+    """Meters whose readings are checked as an import would check them."""
 
     def __init__(self, meters: dict[str, Meter]) -> None:
         self.meters = meters
         self.days = len(next(iter(next(iter(meters.values())).values())))
-        self._totals = {name: self._sum(name, meter, 0) for name, meter in meters.items()}
-
-    @staticmethod
-    def _sum(name: str, meter: Meter, first: int) -> DayTotals:
-        return {
-            (point_id(name), direction): {
-                FIRST + timedelta(day): sum_intervals(wh)
-                for day, wh in enumerate(days.tolist(), first)
-            }
-            for direction, days in meter.items()
+        self._totals = {name: sum_meter(name, meter, 0) for name, meter in meters.items()}
+        self.members = {
+            name: Member(
+                party=Party(id=name, name=name),
+                holdings=(Holding(point=name, takes=CONSUMPTION in own, gives=FEED_IN in own),),
+            )
+            for name, own in meters.items()
         }
 
     def select(self, first: int, end: int) -> DayTotals:
@@ -90,57 +123,56 @@ class Community:
             series: {day: by_day[day] for day in days}
             for totals in self._totals.values()
             for series, by_day in totals.items()
+            if days
         }
 
-    def deliver(self, name: str, meter: Meter, first: int, stored: DayTotals) -> set[Report]:
-        """Return the findings on one meter's days from `first` on."""
-        own = self.meters[name]
-        holding = Holding(point=name, takes=CONSUMPTION in own, gives=FEED_IN in own)
-        member = Member(party=Party(id=name, name=name), holdings=(holding,))
-        new = self._sum(name, meter, first)
-        stored = stored | {
-            series: {day: total for day, total in stored[series].items() if day not in days}
-            for series, days in new.items()
+
+def sum_meter(name: str, meter: Meter, first: int) -> DayTotals:
+    """Return the totals of a meter's days, which begin on the day `first` of the year."""
+    return {
+        (point_id(name), direction): {
+            FIRST + timedelta(day): sum_intervals(wh) for day, wh in enumerate(days.tolist(), first)
         }
-        return {(item.code, str(item.message)) for item in check_shapes([member], new, stored)}
+        for direction, days in meter.items()
+    }
 
 
-def cut(meter: Meter, first: int, count: int) -> Meter:
-    """Return some days of a meter."""
-    return {direction: wh[first : first + count] for direction, wh in meter.items()}
+def ask(members: list[Member], new: DayTotals, stored: DayTotals) -> set[tuple[str, str]]:
+    """Return the code and the member of each question; the member is "" if it concerns all."""
+    findings = check_shapes(members, new, stored)
+    texts = [(item.code, item.message) for item in findings if item.level is Level.CONFIRM]
+    texts += [("unusual_amount", text) for text in compare_amounts(members, new, stored).outliers]
+    return {(code, str(text.parameters.get("name", ""))) for code, text in texts}
 
 
-def find_alarms(community: Community, length: int) -> dict[tuple[str, int], set[str]]:
-    """Deliver the true readings in files of `length` days; return the codes by meter and month."""
-    alarms = defaultdict(set)
+def find_alarms(community: Community, length: int) -> Iterator[tuple[int, str, str]]:
+    """Import the true readings in files of `length` days; yield month, code and member."""
+    members = list(community.members.values())
     for first in range(0, community.days // MONTH * MONTH, length):
-        stored = community.select(first - HISTORY_DAYS, first + length)
-        for name, meter in community.meters.items():
-            reports = community.deliver(name, cut(meter, first, length), first, stored)
-            # Some real plants are silent for weeks, so that warning is no false alarm.
-            alarms[name, first // MONTH] |= {code for code, _ in reports} - {"silent_plant"}
-    return alarms
+        new = community.select(first, first + length)
+        for code, name in ask(members, new, community.select(first - HISTORY_DAYS, first)):
+            yield first // MONTH, code, name
 
 
-def plant_faults(community: Community, length: int) -> Iterator[tuple[str, bool]]:
-    """Plant each fault in each meter every third month; yield whether it was found."""
+def plant_faults(
+    community: Community, length: int, true_days: int, history_days: int
+) -> Iterator[tuple[str, bool]]:
+    """Plant each fault and change in each meter every third month; yield whether it is asked."""
     for first in range(MONTH, community.days - length + 1, 3 * MONTH):
-        stored = community.select(first - HISTORY_DAYS, first + length)
+        stored = community.select(first - history_days, first)
+        new = community.select(first, first + length)
         for name, meter in community.meters.items():
-            true = cut(meter, first, length)
+            start, end = first + true_days, first + length
             # A fault in a series that is nearly zero moves no money, and cannot be seen.
-            active = {side: wh for side, wh in true.items() if wh.sum() >= 1000 * length}
-            before = community.deliver(name, true, first, stored)
-            for label, fault in FAULTS.items():
+            active = {side: wh[start:end] for side, wh in meter.items()}
+            active = {side: wh for side, wh in active.items() if wh.sum() >= 1000 * len(wh)}
+            for label, fault in (FAULTS | CHANGES).items():
                 try:
-                    faulty = true | fault(active)
+                    changed = sum_meter(name, fault(active), start)
                 except KeyError:
                     continue
-                yield label, bool(community.deliver(name, faulty, first, stored) - before)
-            for wh in active.values():
-                register = 100_000 + wh.cumsum()
-                register[len(register) // 2] = 0
-                yield "register reads 0 once", bool(find_dropouts(register).any())
+                faulty = new | {series: new[series] | days for series, days in changed.items()}
+                yield label, bool(ask([community.members[name]], faulty, stored))
 
 
 def build_homes(loads: list[IntArray], plants: list[IntArray]) -> Community:
@@ -177,23 +209,26 @@ def read_simbench() -> Community:
 
 
 def main(paths: list[str]) -> None:
-    """Print the false alarms of each data set, and the share of each fault that was found."""
-    communities = {
+    """Print the false alarms of each data set, and how often each fault raises a question."""
+    communities = {Path(path).stem: read_homes(Path(path), 1000) for path in paths} or {
         "NSW": read_homes(DATA / "nsw_november" / "homes.csv", 1, repeats=MONTH),
         "SimBench": read_simbench(),
-        **{Path(path).stem: read_homes(Path(path), 1000) for path in paths},
     }
     for title, community in communities.items():
         for length in (1, MONTH):
-            alarms = find_alarms(community, length)
-            raised = {key: sorted(codes) for key, codes in alarms.items() if codes}
-            print(f"{title}, {length} days a file: {len(raised)} of {len(alarms)} meter-months")
-            print(*(f"  {key}: {codes}\n" for key, codes in raised.items()), sep="", end="")
-    for length in (1, SILENT_DAYS):
-        results = Counter(r for item in communities.values() for r in plant_faults(item, length))
-        for label in dict.fromkeys(label for label, _ in results):
-            count = results[label, True] + results[label, False]
-            print(f"{label}, {length} days: {results[label, True] / count:.1%} of {count}")
+            alarms = set(find_alarms(community, length))
+            raised = len({(month, name) for month, _, name in alarms})
+            count = len(community.meters) * (community.days // MONTH)
+            codes = dict(Counter(code for _, code, _ in alarms))
+            print(f"{title}, {length} days a file: {raised} of {count} meter-months", codes)
+    results = [
+        Counter(result for item in communities.values() for result in plant_faults(item, *days))
+        for days in DELIVERIES.values()
+    ]
+    print(" " * 26, *(f"{title:>17}" for title in DELIVERIES))
+    for label in FAULTS | CHANGES:
+        shares = (r[label, True] / max(r[label, True] + r[label, False], 1) for r in results)
+        print(f"{label:26}", *(f"{share:17.1%}" for share in shares))
 
 
 if __name__ == "__main__":

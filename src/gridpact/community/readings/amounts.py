@@ -8,7 +8,7 @@ from datetime import date
 from decimal import Decimal
 from functools import lru_cache
 from heapq import nlargest
-from statistics import median, median_low
+from statistics import median_low, quantiles
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -42,6 +42,11 @@ COVERED_FACTOR = 4
 """A plant counts as covered, as by snow, on days when its peak is so many times below its best."""
 HIGH_FACTOR, HIGH_EXCESS_WH = 3, 15_000
 """Factor and margin by which mean daily energy must exceed a high reference day to be flagged."""
+DEVICE_WH, DEVICE_W = 100_000, 25_000
+"""Daily energy and power that a new car, heat pump or heater can add to a household.
+
+They replace the margins for consumption whose shape is known, since that shows a smaller factor.
+"""
 LOW_FACTOR, LOW_USUAL_WH = 20, 1_000
 """Consumption is flagged if a low reference day has `LOW_FACTOR` times as much.
 
@@ -55,6 +60,8 @@ SHIFT_FACTOR, SHIFT_POINTS_MIN = 1.8, 5
 
 One household may double its consumption, but if most do, the file is probably wrong.
 """
+SHIFT_QUARTILE_FACTOR = 1.5
+"""Three quarters of the metering points must deviate so much. Weather moves only some of them."""
 
 
 class DayTotal(NamedTuple):
@@ -282,7 +289,10 @@ def _find_outlier(
     low_wh, high_wh = _percentile(daily_wh, 10), _percentile(daily_wh, 90)
     energy_wh = sum(total.energy_wh for total in days.values())
     mean_wh = energy_wh // len(days)
-    too_high = mean_wh > max(HIGH_FACTOR * high_wh, high_wh + HIGH_EXCESS_WH)
+    excess_wh, harmless_w = HIGH_EXCESS_WH, PEAK_HARMLESS_W
+    if direction == CONSUMPTION and all(total.shape for total in days.values()):
+        excess_wh, harmless_w = DEVICE_WH, DEVICE_W
+    too_high = mean_wh > max(HIGH_FACTOR * high_wh, high_wh + excess_wh)
     too_low = direction == CONSUMPTION and low_wh >= max(LOW_USUAL_WH, LOW_FACTOR * mean_wh)
     quantity = Message("feed-in") if direction == FEED_IN else Message("consumption")
     if too_high or too_low:
@@ -298,7 +308,7 @@ def _find_outlier(
         return None
     usual_w = _percentile(peaks_w, 90)
     day = max(days, key=lambda day: days[day].peak_w)
-    if days[day].peak_w <= max(PEAK_FACTOR * usual_w, PEAK_HARMLESS_W):
+    if days[day].peak_w <= max(PEAK_FACTOR * usual_w, harmless_w):
         return None
     return Message(
         "{name}: {quantity} reaches {peak} kW on {day}, but usually at most {usual} kW; "
@@ -313,11 +323,15 @@ def _find_outlier(
 
 def _find_shift(ratios: Sequence[float]) -> Iterator[Message]:
     """Warn if most metering points deviate alike, as with a wrong unit or a column read twice."""
-    if len(ratios) >= SHIFT_POINTS_MIN and not 1 / SHIFT_FACTOR < median(ratios) < SHIFT_FACTOR:
+    if len(ratios) < SHIFT_POINTS_MIN:
+        return
+    lower, middle, upper = quantiles(ratios, method="inclusive")
+    is_high = middle >= SHIFT_FACTOR and lower >= SHIFT_QUARTILE_FACTOR
+    if is_high or max(middle * SHIFT_FACTOR, upper * SHIFT_QUARTILE_FACTOR) <= 1:
         yield Message(
             "The typical member consumed {factor} times the usual amount; check the unit and the "
             "columns of the files",
-            factor=Decimal(f"{median(ratios):.2g}"),
+            factor=Decimal(f"{middle:.2g}"),
         )
 
 

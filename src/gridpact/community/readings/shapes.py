@@ -10,7 +10,7 @@ from collections import defaultdict
 from datetime import timedelta
 from decimal import Decimal
 from itertools import groupby, islice
-from statistics import median
+from statistics import median, median_low
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.findings import Finding, Level
@@ -39,22 +39,21 @@ NIGHT_WH_MIN, NIGHT_SHARE_MIN = 200, 0.03
 """Energy and share of the day above which a meter is active at night. Twilight stays below."""
 SOLAR_WH_MIN, SOLAR_NIGHT_SHARE, SOLAR_DAYTIME_SHARE = 1_000, 0.01, 0.7
 """A day looks like sunshine with this energy, at most this share at night and this by day."""
-BASE_W_MIN = 20
-"""Base load below which a meter is too idle for a factor to show."""
-BASE_FACTOR, ENERGY_FACTOR = 3.0, 3.0
-"""Consumption is scaled if its base load and its energy are so many times off. A holiday or a
-charging car changes only the energy."""
+BASE_W_MIN = 10
+"""Base load below which a meter has none, as behind a battery."""
+SCALE_FACTOR, RANGE_FACTOR = 3, 1.5
+"""A wrong factor moves energy, base load and peak alike, by at least `SCALE_FACTOR`, and takes the
+peak `RANGE_FACTOR` beyond all known ones. A holiday, a car or a heater leaves the base load as it
+is, and a hot night stays within the known peaks."""
 PLANT_FACTOR, PLANT_EXCESS_W = 2.0, 1_000
 """Feed-in is scaled if its peak exceeds the highest known one by this factor and this margin."""
 WEATHER_FACTOR, NEIGHBOURS = 2.0, range(2, 21)
 """The largest change of all neighbours that weather explains, and how many of them are asked."""
 WEAK_FACTOR, WEAK_DAYS = 6, 3
 """A plant is weak if it is so many times below its neighbours on so many days in a row."""
-WEEK_DAYS, WEEK_ENERGY_FACTOR, WEEK_PEAK_FACTOR = 7, 4, 5
-"""Consumption is also scaled if a week's median energy and median peak are so many times off."""
-WEEK_MARGIN = 2
-"""A low week also needs its base load and its highest peak so many times below the usual ones. A
-holiday keeps the base load, and a house with a battery, which has none, keeps some peaks."""
+WEEK_DAYS, BASELESS_FACTOR = 7, 5
+"""A week's medians show a factor that no single day proves. Without a base load, energy and peak
+must be `BASELESS_FACTOR` times off."""
 DIM_WEEK_FACTOR = 3.5
 """Any plant is weak if a week's highest peak is so many times below the median day's."""
 SILENT_DAYS = 14
@@ -71,10 +70,12 @@ class _Norm(NamedTuple):
     energy_wh: float
     """The median day's energy."""
     bases_w: list[int]
-    """The base loads of the days that have one, in ascending order."""
+    """The days' base loads, in ascending order."""
+    lowest_peak_w: int
     peak_w: int
     """The highest peak of all days."""
     median_peak_w: float
+    resolution_wh: int
 
 
 def check_shapes(members: Sequence[Member], new: DayTotals, stored: DayTotals) -> list[Finding]:
@@ -139,15 +140,20 @@ class _Meters:
         for day, total in sorted(days.items()):
             if total.shape is None or not total.energy_wh:
                 continue
-            if not norm or norm.days < REFERENCE_DAYS_MIN or (day - norm_day).days >= REFRESH_DAYS:
+            if not norm or _needs_refresh(norm, (day - norm_day).days, total):
                 known = {near: known[near] for near in find_nearest(known, day, HISTORY_DAYS)}
                 norm, norm_day = _find_norm(known, day, series[1]), day
             if total.shape.never_falls:
                 code = "register_as_energy"
+            elif _has_scaled_resolution(total, norm):
+                code = "constant_factor"
             elif series[1] == CONSUMPTION:
                 code = self._check_consumption(series, day, total, norm, plants)
-                if not code and _is_scaled(self._list_week(series, day), norm):
+                if not code and (scaled := self._find_scaled_week(series, day, known, norm)):
                     code = "constant_factor"
+                    for earlier in scaled.keys() & days.keys():
+                        faults[code][earlier] = scaled[earlier]
+                        known.pop(earlier, None)
             else:
                 code = self._check_feed_in(series, day, total, norm)
                 recent = (day - timedelta(back) for back in range(WEAK_DAYS))
@@ -173,16 +179,26 @@ class _Meters:
             fed_in = filter(None, (self._get(plant, day) for plant in plants))
             if norm.night_days == norm.days >= REFERENCE_DAYS_MIN or any(map(_is_nightly, fed_in)):
                 return "swapped_directions"
-        bases_w = norm.bases_w
-        if len(bases_w) < REFERENCE_DAYS_MIN or not total.shape or not total.shape.base_w:
+        if not _is_scaled_day(total, norm):
             return ""
-        ratio, base_w = total.energy_wh / norm.energy_wh, total.shape.base_w
-        is_low = base_w * BASE_FACTOR < bases_w[0] and ratio * ENERGY_FACTOR < 1
-        is_high = base_w > bases_w[-1] * BASE_FACTOR and ratio > ENERGY_FACTOR
-        if not (is_low or is_high) or median(bases_w) < BASE_W_MIN:
-            return ""
-        ratio /= self._estimate_weather(series, day)
-        return "" if 1 / ENERGY_FACTOR <= ratio <= ENERGY_FACTOR else "constant_factor"
+        ratio = total.energy_wh / norm.energy_wh / self._estimate_weather(series, day)
+        return "constant_factor" if _is_off(ratio) else ""
+
+    def _find_scaled_week(
+        self, series: tuple[str, int], day: date, known: Days, norm: _Norm
+    ) -> dict[date, float]:
+        """Return the days that are off, with their factors, if the week up to a day is scaled."""
+        week = self._list_week(series, day)
+        # The last day must be off too, so that the return to true values is not reported.
+        if not week or not norm.energy_wh or not _is_off(week[0].energy_wh / norm.energy_wh):
+            return {}
+        days = [day - timedelta(back) for back in range(WEEK_DAYS)]
+        # The week's own days must not widen the range of known values.
+        norm = _find_norm({d: known[d] for d in known.keys() - days}, day, CONSUMPTION)
+        if not _is_scaled_week(week, norm):
+            return {}
+        ratios = (total.energy_wh / norm.energy_wh for total in week)
+        return {other: ratio for other, ratio in zip(days, ratios, strict=True) if _is_off(ratio)}
 
     def _check_feed_in(
         self, series: tuple[str, int], day: date, total: DayTotal, norm: _Norm
@@ -251,36 +267,74 @@ def _find_norm(known: Days, day: date, direction: int) -> _Norm:
     if direction == FEED_IN:
         usable = drop_covered_days(usable)
     totals = [usable[other] for other in find_nearest(usable, day)]
+    shapes = [total.shape for total in totals if total.shape]
     return _Norm(
         days=len(totals),
         solar_days=sum(map(_is_solar, totals)),
         night_days=sum(map(_is_nightly, totals)),
         energy_wh=median([total.energy_wh for total in totals] or [0]),
-        bases_w=sorted(
-            total.shape.base_w for total in totals if total.shape and total.shape.base_w
-        ),
+        bases_w=sorted(shape.base_w for shape in shapes),
+        lowest_peak_w=min((total.peak_w for total in totals), default=0),
         peak_w=max((total.peak_w for total in totals), default=0),
         median_peak_w=median(peaks_w or [0]),
+        resolution_wh=median_low([s.resolution_wh for s in shapes if s.resolution_wh] or [0]),
     )
 
 
-def _is_scaled(week: Sequence[DayTotal], norm: _Norm) -> bool:
-    """Return whether a week's consumption, given with its last day first, is off by a factor."""
-    if norm.days < 2 * WEEK_DAYS or not week or not all(total.energy_wh for total in week):
+def _needs_refresh(norm: _Norm, age_days: int, total: DayTotal) -> bool:
+    if norm.days < REFERENCE_DAYS_MIN or age_days >= REFRESH_DAYS:
+        return True
+    # The days just before an unusual one may explain it, as in a heat wave.
+    return total.energy_wh > norm.energy_wh * SCALE_FACTOR
+
+
+def _is_off(ratio: float) -> bool:
+    return not 1 / SCALE_FACTOR <= ratio <= SCALE_FACTOR
+
+
+def _has_scaled_resolution(total: DayTotal, norm: _Norm) -> bool:
+    """Return whether the values have become multiples of a factor by which the energy has grown.
+
+    A quarter-hour's kW, read as kWh, are multiples of 4 Wh. A new meter may also count in larger
+    steps, but it shows the usual energy.
+    """
+    if norm.days < REFERENCE_DAYS_MIN or not norm.resolution_wh or not total.shape:
         return False
-    energy = median(total.energy_wh for total in week) / norm.energy_wh
-    peak = median(total.peak_w for total in week) / max(norm.median_peak_w, 1)
-    # The last day must be off too, so that the return to true values is not reported.
-    last = week[0].energy_wh / norm.energy_wh
-    if energy > WEEK_ENERGY_FACTOR and peak > WEEK_PEAK_FACTOR:
-        return last > ENERGY_FACTOR
-    if max(energy * WEEK_ENERGY_FACTOR, peak * WEEK_PEAK_FACTOR, last * ENERGY_FACTOR) >= 1:
+    factor = total.shape.resolution_wh / norm.resolution_wh
+    return factor > SCALE_FACTOR and total.energy_wh > norm.energy_wh * max(2, factor / 3)
+
+
+def _is_scaled_day(total: DayTotal, norm: _Norm) -> bool:
+    """Return whether a day's base load and peak are both far outside those of all known days."""
+    if norm.days < REFERENCE_DAYS_MIN or median(norm.bases_w) < BASE_W_MIN or not total.shape:
         return False
-    if max(total.peak_w for total in week) * WEEK_MARGIN > norm.median_peak_w:
+    base_w, ratio = total.shape.base_w, total.energy_wh / norm.energy_wh
+    if ratio > SCALE_FACTOR:
+        is_base_high = base_w > norm.bases_w[-1] * SCALE_FACTOR
+        return is_base_high and total.peak_w > norm.peak_w * RANGE_FACTOR
+    is_base_low = 0 < base_w * SCALE_FACTOR < norm.bases_w[0]
+    return _is_off(ratio) and is_base_low and total.peak_w * RANGE_FACTOR < norm.lowest_peak_w
+
+
+def _is_scaled_week(week: Sequence[DayTotal], norm: _Norm) -> bool:
+    """Return whether a week's energy, peaks and base load are all off in the same direction."""
+    if norm.days < REFERENCE_DAYS_MIN or not all(total.energy_wh for total in week):
         return False
-    usual_base_w = median(norm.bases_w) if 2 * len(norm.bases_w) > norm.days else 0
-    base_w = median(total.shape.base_w for total in week if total.shape)
-    return usual_base_w < BASE_W_MIN or base_w * WEEK_MARGIN < usual_base_w
+    peak_w = median(total.peak_w for total in week)
+    ratios = [
+        median(total.energy_wh for total in week) / norm.energy_wh,
+        peak_w / max(norm.median_peak_w, 1),
+    ]
+    # The lower quartile, because heating and cooling raise the base load of many nights.
+    usual_base_w, factor = norm.bases_w[norm.days // 4], BASELESS_FACTOR
+    if usual_base_w >= BASE_W_MIN:
+        bases_w = sorted(total.shape.base_w for total in week if total.shape)
+        ratios.append(bases_w[WEEK_DAYS // 4] / usual_base_w)
+        factor = SCALE_FACTOR
+    highest_w = max(total.peak_w for total in week)
+    if min(ratios) > factor:
+        return highest_w > norm.peak_w * RANGE_FACTOR
+    return max(ratios) * factor < 1 and highest_w * RANGE_FACTOR < norm.median_peak_w
 
 
 def _is_solar(total: DayTotal) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from itertools import pairwise
+from math import gcd
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
@@ -27,6 +28,8 @@ LEAP_FACTOR = 50
 """A step from a register's first zeros is no energy if it is so many times the next highest."""
 DISTINCT_STEPS_MIN = 4
 """Number of different rises that tell a register from a flat load with a step, or from a ramp."""
+DISTINCT_VALUES_MIN = 10
+"""Number of different values whose common divisor is no accident."""
 
 
 class DayShape(NamedTuple):
@@ -40,6 +43,8 @@ class DayShape(NamedTuple):
     """Mean power in the lowest two hours from 22:00 to 06:00. An empty house still draws it."""
     never_falls: bool
     """Whether the values rise all day, as a register's do."""
+    resolution_wh: int
+    """The greatest common divisor of the values; 0 if too few of them differ."""
 
 
 def measure_shape(wh: Sequence[int]) -> DayShape | None:
@@ -61,6 +66,7 @@ def measure_shape(wh: Sequence[int]) -> DayShape | None:
         daytime_wh=sum_hours(9, 17),
         base_w=min(*night, sum_hours(4, 6)) // 2,
         never_falls=never_falls and len({b - a for a, b in pairwise(wh)}) > DISTINCT_STEPS_MIN,
+        resolution_wh=gcd(*wh) if len(set(wh)) > DISTINCT_VALUES_MIN else 0,
     )
 
 

@@ -68,6 +68,49 @@ def test_one_day_is_judged_by_the_meters_history(side, today, code):
     assert check(side, history, today) == ([(code, Level.CONFIRM)] if code else [])
 
 
+VARIED = [wh + hour for hour, wh in enumerate(LOAD)]
+HOT_NIGHT = [900] * 7 + VARIED[7:]
+
+
+def ask(history, days):
+    """Return the codes of the questions that a file of one meter's consumption raises."""
+    new, stored = totals(CONSUMPTION, days, len(history)), totals(CONSUMPTION, history)
+    outliers = compare_amounts(MEMBERS[CONSUMPTION], new, stored if history else {}).outliers
+    findings = check_shapes(MEMBERS[CONSUMPTION], new, stored)
+    return {finding.code for finding in findings} | {"unusual_amount" for _ in outliers}
+
+
+@pytest.mark.parametrize("count", [1, 30])
+@pytest.mark.parametrize(
+    "day",
+    [
+        pytest.param([wh + 11_000 * (hour > 18) for hour, wh in enumerate(VARIED)], id="car"),
+        pytest.param([wh + 3_000 * (hour > 1) for hour, wh in enumerate(VARIED)], id="heater"),
+        pytest.param([min(wh, 150) for wh in VARIED], id="holiday"),
+        pytest.param([round(wh, -1) for wh in scale(VARIED, 2)], id="coarser meter"),
+    ],
+)
+def test_a_change_in_a_household_raises_no_question(day, count):
+    assert ask([VARIED] * 28, [day] * count) == set()
+
+
+def test_a_hot_day_within_the_known_peaks_raises_no_question():
+    assert ask([VARIED] * 27 + [[*VARIED[:-1], 3_000]], [[2_500] * 24]) == set()
+
+
+@pytest.mark.parametrize("factor", [0.001, 0.1, 4.1, 10.1, 1000])
+@pytest.mark.parametrize(("stored", "true"), [(28, 0), (28, 20), (0, 20)])
+def test_a_factor_raises_a_question_also_in_a_part_of_a_first_file(factor, stored, true):
+    days = [VARIED, VARIED, HOT_NIGHT] * 10
+    assert ask(days[:stored], days[:true] + [scale(wh, factor) for wh in days[true:]])
+
+
+def test_a_day_of_kilowatts_shows_in_the_last_digits():
+    history = [VARIED, scale(HOT_NIGHT, 3)] * 7 + [VARIED]
+    assert ask(history, [scale(VARIED, 4)]) == {"constant_factor"}
+    assert ask(history, [scale(VARIED, 4.1)]) == set()
+
+
 BEHIND_BATTERY = [0] * 7 + LOAD[7:]
 
 
