@@ -138,7 +138,7 @@ def test_every_kind_of_fault_occurs() -> None:
         action.kind
         for protocol in PROTOCOLS
         for seed in range(60)
-        for action in plan_of(protocol, HARDENED, seed).actions
+        for action in Request(protocol, HARDENED).plan(seed).actions
     }
     assert seen == set(KINDS)
 

@@ -88,6 +88,10 @@ class View(Protocol):
         """Return the timer that sends a pending update, for the host to fire early; "" if none."""
         return ""
 
+    def is_heartbeat(self, data: bytes) -> bool:
+        """Return whether a frame is a leader's heartbeat. Its signature is not verified."""
+        return False
+
     def snapshot(self) -> bytes:
         """Return the data of the `Compact` with which the log begins, or b"" if there is none."""
         return b""

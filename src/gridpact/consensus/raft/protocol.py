@@ -12,7 +12,7 @@ from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.protocol import ConsensusProtocol, Leadership, Origin
 from gridpact.consensus.raft.membership import Membership
-from gridpact.consensus.raft.messages import RaftMessage
+from gridpact.consensus.raft.messages import Append, RaftMessage
 from gridpact.consensus.raft.records import Entries, Stored, Vote, record_bytes, recover
 from gridpact.consensus.raft.replica import RaftReplica
 from gridpact.consensus.raft.rules import HEARTBEAT, LEADER, Rules
@@ -134,6 +134,11 @@ class RaftView:
     def snapshot(self) -> bytes:
         """Return the data of the latest snapshot."""
         return self._replica.log.snapshot.data
+
+    def is_heartbeat(self, data: bytes) -> bool:
+        """Return whether a frame is an `Append` without entries."""
+        message = self._replica.state.framing.read_unverified(data)
+        return isinstance(message, Append) and not message.entries
 
     def has_news(self) -> bool:
         """Return whether an idle leader has a commit index to announce."""

@@ -9,6 +9,8 @@ from time import perf_counter
 
 from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator.byzantine import with_twins
+from gridpact.lab.simulator.faults import IDLE
+from gridpact.lab.simulator.idle import IdleTrial, has_idle_timers, with_idle_spells
 from gridpact.lab.simulator.levels import LevelsTrial
 from gridpact.lab.simulator.rollbacks import RollbackOutcome, RollbackTrial, with_rollbacks
 from gridpact.lab.simulator.schedule import (
@@ -55,7 +57,15 @@ class Request:
     def plan(self, seed: int) -> Plan:
         """Return the group, network, workload and faults that a seed determines."""
         plan = plan_of(self.protocol, self.profile, seed, self.kinds, seats=self.seats)
+        if self._has_idle_spells(seed):
+            return with_idle_spells(plan)
         return with_rollbacks(plan) if self.rollbacks else plan
+
+    def _has_idle_spells(self, seed: int) -> bool:
+        """Return whether a seed ends idle. The even seeds are healed under load instead."""
+        is_plain = not (self.twins or self.rollbacks or self.seats)
+        is_wanted = seed % 2 == 1 and (self.kinds is None or IDLE in self.kinds)
+        return is_plain and is_wanted and has_idle_timers(self.protocol, self.profile)
 
     def run(self, seed: int, replica: MakeReplica | None = None) -> TrialOutcome:
         """Simulate the protocol under the faults that a seed determines, and return the outcome."""
@@ -64,6 +74,8 @@ class Request:
         kind = RollbackTrial if self.rollbacks else kinds.get(self.protocol, Trial)
         if self.seats:
             kind = SeatsTrial if plan.rules is None else RaftSeatsTrial
+        elif self._has_idle_spells(seed):
+            kind = IdleTrial
         return run_plan(plan, self.keep, self.stop_ms, replica, kind)
 
     def replay(

@@ -56,6 +56,10 @@ class ClosedClients:
             return
         world = self._world
         random = world.random
+        if world.now_us <= world.idle_until_us:
+            at_us = world.idle_until_us + 1 + random.randrange(2 * self._think_us)
+            world.at(at_us, self._begin, client)
+            return
         host = self._choose_host(client)
         reads = random.random() < self._reads
         token = len(self.operations) + 1

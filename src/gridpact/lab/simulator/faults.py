@@ -20,6 +20,8 @@ TRAPS = ("write", "torn", "durable", "sent", "decided", "elected")
 after the first message of a step, before executing a decision, and immediately on election.
 """
 JUMP_MAX_MS = 3_600_000
+IDLE = "idle"
+"""Kind of the spells without requests, which `idle.with_idle_spells` adds to a schedule."""
 CHANGE_TOKENS = 1 << 50
 """Lowest request id of membership changes, above the ids of client requests."""
 
@@ -198,6 +200,13 @@ def _compact(world: World, index: int) -> Undo:
     return _nothing
 
 
+def _idle(world: World, until_us: int) -> Undo:
+    world.idle_until_us = until_us
+    for host in world.hosts:
+        host.pending.clear()  # A host would report these requests as overdue, and so stay awake.
+    return _nothing
+
+
 def _nothing() -> None:
     """Do nothing; this is the undo step of faults that need none."""
 
@@ -220,6 +229,7 @@ _DO: dict[str, Callable[..., Undo]] = {
     "weights": _change,
     "members": _change,
     "compact": _compact,
+    IDLE: _idle,
 }
 KINDS = tuple(_DO)
 """All fault kinds, including configuration changes, leadership transfers and snapshots."""
@@ -264,10 +274,10 @@ class Draw:
         self._random, self._voters, self._hosts = random, voters, hosts
         self._weight_max, self._unit_us = weight_max, unit_us
 
-    def action(self, kind: str, end_us: int) -> Action:
-        """Draw a random fault of the given kind, with a start time before `end_us`."""
+    def action(self, kind: str, end_us: int, start_us: int = 0) -> Action:
+        """Draw a random fault of the given kind that lies between `start_us` and `end_us`."""
         random = self._random
-        at_us = random.randrange(end_us)
+        at_us = random.randrange(start_us, end_us)
         length_us = int(self._unit_us * 0.4 * 25 ** random.random())
         until_us = min(end_us, at_us + length_us)
         return Action(at_us, until_us, kind, self._arguments(kind, until_us))

@@ -18,7 +18,7 @@ from gridpact.consensus.raft import (
     raft,
     weighted_raft,
 )
-from gridpact.lab.simulator.faults import KINDS, Action, Draw
+from gridpact.lab.simulator.faults import IDLE, KINDS, Action, Draw
 from gridpact.lab.simulator.network import LATENCIES, NetworkPlan, delays, slowest_us
 
 PBFT_NAME, IMPROVED_NAME, SDBFT_NAME = "pbft", "improved-pbft", "sdbft"
@@ -292,6 +292,6 @@ def plan_of(
 
 def _draw_fault_kinds(random: Random, meaningless: Collection[str]) -> list[str]:
     """Enable each applicable fault kind with probability 0.5, and always at least one."""
-    possible = [kind for kind in KINDS if kind not in meaningless]
+    possible = [kind for kind in KINDS if kind not in (*meaningless, IDLE)]
     enabled = [kind for kind in possible if random.random() < 0.5]
     return enabled or [random.choice(possible)]

@@ -110,6 +110,8 @@ class World:
         """Requested voters as (member, weight), sorted by name; empty if no change is requested."""
         self.compact_every = 0
         """Decisions between two snapshots of a host; 0 for none."""
+        self.idle_until_us = -1
+        """Time until which the clients send no requests."""
         self._make = make
         self._disk_us = disk_us
         self._heap: list[tuple[int, int, int, Any, Any, Any]] = []

@@ -36,7 +36,7 @@ from gridpact.consensus.state_machine import (
 )
 from gridpact.core.log import get_logger
 from gridpact.node.guard.gate import Gate
-from gridpact.node.replica.idle_timers import IdleTimers
+from gridpact.node.replica.idle_timers import IdleTimers, has_work
 from gridpact.node.replica.records import Records
 from gridpact.node.replica.trace import Recorder
 
@@ -126,8 +126,6 @@ class Host:
 
     def receive(self, peer: str, data: bytes) -> None:
         """Deliver a peer's frame to the replica."""
-        if self.idle_timers.is_wake_up_call(peer, self._leadership.leader):
-            self.wake()
         self.feed(Received(peer, data))
 
     def feed(self, event: Event) -> None:
@@ -139,7 +137,7 @@ class Host:
         """
         if self._ended:
             return
-        if not isinstance(event, Received | TimerFired):
+        if self.idle_timers.is_wake_up_call(event, self._leadership.leader, self._view):
             self.wake()
         try:
             effects = self.gate.intercept(event) if self.gate else None
@@ -171,7 +169,7 @@ class Host:
         return effects
 
     def _execute(self, effects: list[Effect]) -> None:
-        if any(isinstance(effect, Persist | Decide) for effect in effects):
+        if has_work(effects):
             self.wake()  # first, because a later effect may cancel a timer that this resumes
             self.before_write()
         todo = deque(effects)

@@ -1,19 +1,26 @@
 """Suspension of a protocol's heartbeats and polls while the network has no work.
 
 The protocol does not know about this. To it a suspended timer is merely late, which never affects
-safety. The host ends the suspension at the first sign of work: a request, a log record, a new
-leader, a connection that opens or closes, or a peer that reports a greater height.
+safety. The host ends the suspension at the first sign of work: a request, a log record, a vote
+request, a new leader, a connection that opens or closes, or a peer that reports a greater height.
+The fault simulator runs this class too, so new rules belong here and not in the host.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
+
+from gridpact.consensus.protocol import View
+from gridpact.consensus.state_machine import Decide, Effect, Event, Persist, Received, TimerFired
 
 HEARTBEAT = "heartbeat"
 IDLE_AFTER_MS = 20_000
 """Time without work after which timers are suspended; it exceeds PBFT's longest poll interval."""
-LEADER_EXTRA_MS = 5_000
-"""Heartbeats end later than election timers, so that no follower misses them."""
+
+
+def has_work(effects: Iterable[Effect]) -> bool:
+    """Return whether a step persists or commits something."""
+    return any(isinstance(effect, Persist | Decide) for effect in effects)
 
 
 class IdleTimers:
@@ -23,13 +30,15 @@ class IdleTimers:
     Otherwise the leader would step down when it resumes, and followers would replace it.
     """
 
-    def __init__(self, timers: Collection[str] = ()) -> None:
+    def __init__(self, timers: Collection[str] = (), after_ms: int = IDLE_AFTER_MS) -> None:
         """Start awake.
 
         Args:
             timers: the timers that may be suspended; see `Engine.idle_timers`.
+            after_ms: time without work after which they are suspended.
         """
         self._timers = timers
+        self._after_ms = after_ms
         self._has_heartbeats = HEARTBEAT in timers
         self._suspended: set[str] = set()
         self._work_ms = 0
@@ -46,7 +55,8 @@ class IdleTimers:
 
     def suspend(self, timer: str, leader: str, now_ms: int) -> bool:
         """Hold back a timer that has expired, if the replica is idle; return whether it is held."""
-        idle_ms = IDLE_AFTER_MS + (LEADER_EXTRA_MS if timer == HEARTBEAT else 0)
+        # Heartbeats end a quarter later than election timers, so that no follower misses them.
+        idle_ms = self._after_ms * 5 // 4 if timer == HEARTBEAT else self._after_ms
         if timer not in self._timers or not leader or now_ms - self._work_ms < idle_ms:
             return False
         if not self._suspended:
@@ -54,13 +64,15 @@ class IdleTimers:
         self._suspended.add(timer)
         return True
 
-    def is_wake_up_call(self, peer: str, leader: str) -> bool:
-        """Return whether a peer's frame should end the suspension of the timers.
-
-        Only the leader has a reason to send during a suspension. A frame from any other peer is a
-        pre-vote, which shows that this peer expects heartbeats.
-        """
-        return self._has_heartbeats and bool(self._suspended) and peer != leader
+    def is_wake_up_call(self, event: Event, leader: str, view: View) -> bool:
+        """Return whether an event counts as work, whatever the replica does with it."""
+        if not isinstance(event, Received):
+            return not isinstance(event, TimerFired)
+        if not (self._has_heartbeats and self._suspended):
+            return False
+        # While its clock stands still, a follower takes its leader for alive and denies every vote.
+        # The sender alone does not tell: a leader that has stepped down asks for votes too.
+        return event.peer != leader or not view.is_heartbeat(event.data)
 
     def resume(self, now_ms: int) -> list[str]:
         """Note work, and return the suspended timers, which are due now."""

@@ -14,8 +14,9 @@ from tests.unit.node.replica.ledgers import block_of
 
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.protocol import Origin
+from gridpact.consensus.raft.messages import Append
 from gridpact.consensus.state_machine import Decide, Overdue, Propose
-from gridpact.node.replica import host, idle_timers, ticks
+from gridpact.node.replica import host, ticks
 from gridpact.node.replica.idle_timers import IdleTimers
 
 
@@ -31,15 +32,13 @@ async def advance(seconds: float, step_s: float = 0.002) -> None:
 
 
 @pytest.fixture
-def on_idle_raft(tmp_path, monkeypatch):
+def on_idle_raft(tmp_path):
     """Run a test on three Raft hosts that have been idle for an hour."""
-    monkeypatch.setattr(idle_timers, "IDLE_AFTER_MS", 300)
-    monkeypatch.setattr(idle_timers, "LEADER_EXTRA_MS", 200)
 
     async def run(test):
         cluster = Cluster(tmp_path)
         for station in cluster.stations.values():
-            station.host.idle_timers = IdleTimers(ENGINES["raft"].idle_timers)
+            station.host.idle_timers = IdleTimers(ENGINES["raft"].idle_timers, after_ms=400)
         cluster.start()
         try:
             leader = await cluster.leader()
@@ -92,6 +91,35 @@ def test_work_at_one_follower_replaces_a_leader_that_died_while_idle(on_idle_raf
         await advance(0.25)  # an election timeout is at most 0.1 s
         assert follower.replica.leader == other.replica.leader
         assert follower.replica.leader in (follower.name, other.name)
+
+    on_idle_raft(test)
+
+
+def test_idle_followers_elect_again_after_their_leader_has_stepped_down(on_idle_raft):
+    async def test(cluster, leader, *_):
+        term = leader.replica.term
+        deliver, leader.deliver = leader.deliver, lambda _peer, _data: None
+        leader.host.wake()
+        await advance(0.08)  # The leader hears no quorum for an election timeout.
+        assert leader.replica.leader == ""
+        leader.deliver = deliver
+        await advance(0.35)
+        [(new_term, name)] = {(s.replica.term, s.replica.leader) for s in cluster.stations.values()}
+        assert new_term > term
+        assert name in NAMES
+
+    on_idle_raft(test)
+
+
+def test_heartbeats_and_nothing_else_from_the_leader_leave_a_follower_idle(on_idle_raft):
+    async def test(_cluster, leader, follower, other):
+        term, log = leader.replica.term, leader.replica.log
+        heartbeat = Append(term, log.last_index, log.last_term, [], log.last_index, 0)
+        follower.deliver = other.deliver = lambda _peer, _data: None  # The leader sleeps on.
+        follower.hear(leader.name, heartbeat)
+        other.host.receive(leader.name, b"not a frame")
+        await advance(0.25)
+        assert (follower.replica.leader, other.replica.leader) == (leader.name, "")
 
     on_idle_raft(test)
 

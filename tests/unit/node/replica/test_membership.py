@@ -33,8 +33,9 @@ from gridpact.node.candidacy import ValidatorKeys
 from gridpact.node.membership.layout import GENESIS, LEDGER
 from gridpact.node.p2p import Mesh
 from gridpact.node.p2p.status import STATUS_CHANNEL
-from gridpact.node.replica import idle_timers, retained_blocks, sync, sync_server
+from gridpact.node.replica import retained_blocks, sync, sync_server
 from gridpact.node.replica.blocks import BlocksRequest
+from gridpact.node.replica.idle_timers import IdleTimers
 from gridpact.node.replica.newcomers import write_seated_home
 from gridpact.node.replica.thread import NetworkThread
 from gridpact.node.runtime.ports import free_ports
@@ -190,7 +191,9 @@ def test_a_removal_is_completed_if_all_stop_after_enact_and_the_leader_stays_awa
         await network.wait_for_voters(remaining)  # without any client's request
         await network.decide(network.bench.register("ann"), at="f4")
 
-    monkeypatch.setattr(idle_timers, "IDLE_AFTER_MS", 1_000)
+    monkeypatch.setattr(
+        "gridpact.node.replica.network.IdleTimers", lambda timers: IdleTimers(timers, 1_000)
+    )
     run(network, work())
 
 
