@@ -26,7 +26,8 @@ def store_errors(folder: Path) -> Iterator[None]:
     except sqlite3.OperationalError as error:
         text = str(error)
         remedy = (
-            "the disk failed or is gone; check it, then start again and run `gridpact ledger audit`"
+            "the disk failed, is gone or is a network disk; keep the folder on a working local "
+            "disk, then start again and run `gridpact ledger audit`"
         )
         if "full" in text:
             remedy = "free some space and start again"

@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 def copy_database(database: Path, target: Path) -> None:
-    """Make a consistent copy of an SQLite database while other processes use it.
+    """Make a consistent copy of an SQLite database while other threads or processes use it.
+
+    A plain copy would not do even for a database that is only being read: closing any descriptor
+    of a file cancels all locks that the process holds on it, and so lets a second writer in.
 
     Args:
         target: a file that does not exist yet.
@@ -29,7 +32,9 @@ def copy_database(database: Path, target: Path) -> None:
     with store_errors(target.parent):
         write_durably(target, b"", OWNER_ONLY)
         with closing(sqlite3.connect(target)) as copy, store_errors(database.parent):
-            address = f"{database.resolve().as_uri()}?mode=ro"
+            # Only a writer can roll back the journal of a killed program.
+            has_journal = database.with_name(f"{database.name}-journal").exists()
+            address = f"{database.resolve().as_uri()}?mode={'rw' if has_journal else 'ro'}"
             with closing(sqlite3.connect(address, uri=True)) as original:
                 original.backup(copy)
 

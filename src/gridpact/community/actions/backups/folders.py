@@ -104,7 +104,7 @@ def name_backup(folder: Path, now: datetime) -> str:
 
 
 def copy_file(folder: Path, name: Path, copy: Path) -> None:
-    """Copy one file into a backup. It can be of any size, such as a frozen ledger."""
+    """Copy a file of any size into a backup. A database in use needs `copy_database`."""
     place = copy / name
     place.parent.mkdir(parents=True, exist_ok=True)
     # A duty key has no passphrase, and its holder can run the market.
@@ -155,7 +155,12 @@ def _copy(folder: Path, copy: Path) -> int:
     """Copy all files; return the height of the ledger."""
     height = copy_ledger(folder / LEDGER, copy / LEDGER)
     for path in _list_files(folder):
-        copy_file(folder, path.relative_to(folder), copy)
+        name = path.relative_to(folder)
+        if is_database(name.as_posix()):
+            (copy / name).parent.mkdir(parents=True, exist_ok=True)
+            copy_database(path, copy / name)
+        else:
+            copy_file(folder, name, copy)
     for path in folder.glob(f"*{DATABASE}"):
         if path.name != OFFICE_DATABASE:
             copy_database(path, copy / path.name)
@@ -219,9 +224,7 @@ def _stat_files(folder: Path) -> dict[Path, tuple[int, int, int]]:
     """Return the inode, size and modification time of each file."""
     files = ((path, path.stat()) for path in _list_files(folder))
     return {
-        path: (stat.st_ino, stat.st_size, stat.st_mtime_ns)
-        for path, stat in files
-        if stat.st_size and not path.name.endswith("-shm")  # readers make these
+        path: (stat.st_ino, stat.st_size, stat.st_mtime_ns) for path, stat in files if stat.st_size
     }
 
 
@@ -232,7 +235,6 @@ def _list_files(folder: Path) -> Iterator[Path]:
     """
     for path in folder.rglob("[!.]*"):
         name = path.relative_to(folder).as_posix()
-        is_listed = is_kept(name) or name == f"{OFFICE_DATABASE}-journal"
         is_servers = path.parent == folder and path.suffix == DATABASE and name != OFFICE_DATABASE
-        if is_listed and not is_servers and path.parent != folder / LEDGER and path.is_file():
+        if is_kept(name) and not is_servers and path.parent != folder / LEDGER and path.is_file():
             yield path

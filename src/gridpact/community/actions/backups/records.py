@@ -39,7 +39,7 @@ SHARED = (
 OFFICE_ONLY = ("accounts.sqlite", "mail-password.json", "mailbox-password.json")
 """Logins with their second factors, and passwords. Only the recovery code brings them back."""
 _NAMES = frozenset((*SHARED, *OFFICE_ONLY))
-_JOURNALS = (".sqlite-journal", ".sqlite-wal", ".sqlite-shm")
+JOURNALS = (".sqlite-journal", ".sqlite-wal", ".sqlite-shm")
 _UNSAFE = re.compile(r"/[./]|[\\\0]")
 """An empty or hidden part of a path between slashes, a backslash, or a NUL character."""
 _RUNTIME_PATTERNS = (
@@ -63,7 +63,7 @@ def is_kept(name: str) -> bool:
 
 def _is_plain(name: str) -> bool:
     """Return whether a path is neither hidden nor a journal, and cannot lead out of the folder."""
-    return not _UNSAFE.search(f"/{name}/") and not name.endswith(_JOURNALS)
+    return not _UNSAFE.search(f"/{name}/") and not name.endswith(JOURNALS)
 
 
 def is_ledger(name: str) -> bool:

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import shutil
+from pathlib import Path
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.backups.records import JOURNALS, is_database
 from gridpact.community.backups.targets.local_state import FOLDER as TARGET_COPY
 from gridpact.community.creation import require_empty
 from gridpact.community.office import LEDGER
 from gridpact.community.views.governance.anchoring import ANCHORING
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_durably, written_aside
-from gridpact.node.verification.backup import copy_ledger
+from gridpact.node.verification.backup import copy_database, copy_ledger
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from gridpact.community.office import Office
 
 COPY = ".rehearsal-copy"
@@ -45,9 +45,18 @@ def make_copy(folder: Path, copy: Path) -> None:
     def list_skipped(parent: str, names: list[str]) -> list[str]:
         # A rehearsal must not anchor in the real community's name, or replace its copy.
         own = (LEDGER, ANCHORING, TARGET_COPY) if parent == str(folder) else ()
-        return [n for n in names if n.startswith(".") or n.endswith(".sock") or n in own]
+        endings = (".sock", *JOURNALS)
+        return [n for n in names if n.startswith(".") or n.endswith(endings) or n in own]
+
+    def copy_file(source: str, target: str) -> None:
+        if is_database(Path(source).relative_to(folder).as_posix()):
+            copy_database(Path(source), Path(target))
+        else:
+            shutil.copy2(source, target)
 
     with written_aside(copy) as aside:
-        shutil.copytree(folder, aside, ignore=list_skipped, dirs_exist_ok=True)
+        shutil.copytree(
+            folder, aside, ignore=list_skipped, copy_function=copy_file, dirs_exist_ok=True
+        )
         copy_ledger(folder / LEDGER, aside / LEDGER)
         write_durably(aside / COPY, b"")

@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 import shutil
 import sqlite3
+import subprocess
+import sys
 import tracemalloc
 from contextlib import closing
 from datetime import UTC, date, datetime, timedelta
@@ -20,6 +22,7 @@ from gridpact.community.actions.backups.folders import back_up, list_surplus_bac
 from gridpact.community.actions.backups.records import is_kept, stamp_records
 from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.succession.rehearsal import make_copy
 from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, LEDGER, Office
@@ -52,6 +55,42 @@ def test_a_backup_holds_no_large_file_in_memory_and_omits_the_cache(office, tmp_
     assert (copy / "large").stat().st_size == size
     assert not list(copy.rglob("checkpoint"))
     assert "ledger/.cache/checkpoint" not in stamp_records(office.folder, is_kept)
+
+
+WRITE = """
+import os, sqlite3, sys
+db = sqlite3.connect(sys.argv[1], timeout=0, isolation_level=None)
+db.executescript(sys.argv[2])
+os._exit(0)
+"""
+
+
+def write_in_another_process(database: Path, script: str) -> bool:
+    """Run SQL in a process that ends without closing the database; return whether that worked."""
+    command = [sys.executable, "-c", WRITE, str(database), script]
+    return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+
+@pytest.mark.parametrize("copy", [lambda *folders: back_up(*folders, NOW), make_copy])
+@pytest.mark.parametrize("name", ["office.sqlite", "predecessors/0123/ledger.sqlite"])
+def test_a_copy_leaves_a_reader_in_the_same_process_its_lock(office, tmp_path, copy, name):
+    database = office.folder / name
+    database.parent.mkdir(parents=True, exist_ok=True)
+    with closing(sqlite3.connect(database, isolation_level=None)) as reader:
+        reader.executescript("CREATE TABLE note (text); BEGIN; SELECT * FROM note")
+        copy(office.folder, tmp_path / "usb")
+        assert not write_in_another_process(database, "BEGIN EXCLUSIVE")
+    assert write_in_another_process(database, "BEGIN EXCLUSIVE")
+
+
+def test_a_backup_omits_what_a_killed_command_had_not_committed(office, tmp_path, monkeypatch):
+    monkeypatch.setattr(backup, "PAUSE_S", 0)
+    script = "PRAGMA cache_size = 1; BEGIN; CREATE TABLE half AS SELECT zeroblob(1000000)"
+    assert write_in_another_process(office.folder / "office.sqlite", script)
+    assert (office.folder / "office.sqlite-journal").exists()
+    copy, _ = back_up(office.folder, tmp_path / "usb", NOW)
+    with closing(sqlite3.connect(copy / "office.sqlite")) as db:
+        assert db.execute("SELECT * FROM sqlite_master WHERE name = 'half'").fetchall() == []
 
 
 def test_a_restored_backup_issues_nothing_until_it_is_confirmed(office, tmp_path):
