@@ -274,7 +274,7 @@ def test_the_index_of_decision_records_is_complete():
 
 def test_every_decision_record_that_the_source_names_exists():
     named = set(re.findall(r"\badr/[\w-]+\.md", "".join(read_sources().values())))
-    assert "adr/signing-keys.md" in named
+    assert "adr/consensus.md" in named
     assert [name for name in named if not (ROOT / "docs" / name).exists()] == []
 
 

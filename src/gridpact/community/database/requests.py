@@ -1,7 +1,7 @@
 """The log of requests: who asked for which change, when, and with what outcome.
 
 It is a database of its own, because most changes span the ledger, `office.sqlite` and other files,
-and so have no single transaction that a row could join. See `docs/adr/office-actions.md`.
+and so have no single transaction that a row could join. See `docs/adr/office.md`.
 """
 
 from __future__ import annotations
