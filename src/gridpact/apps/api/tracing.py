@@ -138,7 +138,8 @@ def trace(
         t_per_mwh: emission factors by source id, or by the groups `import` and `generation`. Each
             is t/MWh, a (low, high) interval, or a technology such as `pv-rooftop`. In-memory
             snapshots also accept an array of shape (G,) or (T, G).
-        imports: table with the intensity of imports over time, and its unit in the header.
+        imports: table with the intensity of imports over time, and its unit in the header; or a
+            folder of such files.
         injections: CSV with load and generation over time, for a network: `start`, `bus`,
             `load_mw`, and optionally `load_mvar`, `generated_mw`.
         at: start of the snapshot, or of the first one in memory; with its time zone.

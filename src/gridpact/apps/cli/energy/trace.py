@@ -55,7 +55,7 @@ def trace(
         Path | None,
         typer.Option(
             help="Carbon intensity of grid imports over time: a published series with the unit in "
-            "its header, or start,mg_per_kwh."
+            "its header, start,mg_per_kwh, or a folder of such files."
         ),
     ] = None,
     injections: Annotated[

@@ -15,6 +15,7 @@ from unicodedata import normalize
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.model.file_notes import FileNotes
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MG_PER_KWH_MAX
 from gridpact.energy.carbon.checks import start_text
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.core.model.carbon import FloatArray, IntArray
-    from gridpact.core.model.file_notes import FileNotes
     from gridpact.energy.series.columns import Columns
 
 OWN_COLUMN = "mg_per_kwh"
@@ -50,6 +50,8 @@ _PREFERRED = ("incoming", "direct", "direkt", "actual")
 _LIFE_CYCLE = re.compile(r"life.?cycle|\blca\b|lebenszyklus")
 _MAPS_TIME, _MAPS_VALUE, _MAPS_KIND = "datetime", "carbonIntensity", "emissionFactorType"
 """Keys in the JSON of Electricity Maps, whose values are in g/kWh without saying so."""
+_MAPS_METHOD, _MAPS_SANDBOX = "estimationMethod", "SANDBOX_MODE_DATA"
+"""The key and the value by which Electricity Maps marks the invented values of a sandbox key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,17 +144,59 @@ def is_intensity_series(path: Path, has_readings: Callable[[], bool] = lambda: T
 
 
 def read_intensity_series(path: Path, *, checks_unit: bool = True) -> IntensitySeries:
-    """Read a series of intensities from a table or a JSON file.
+    """Read a series of intensities from a table, a JSON file, or a folder of such files.
+
+    Where a folder's files overlap, the one whose name sorts last counts.
 
     Args:
         checks_unit: whether to reject values that are all below 1 g/kWh, unless they are all 0.
 
     Raises:
-        InputError: the file is unreadable, does not state its unit or time zone, or has no values.
+        InputError: a file is unreadable, does not state its unit or time zone, or has no real
+            values.
     """
+    if not path.is_dir():
+        return _read_file(path, checks_unit=checks_unit)
+    # Downloads in progress and the files of a desktop are hidden.
+    files = sorted(file for file in path.glob("[!.]*") if file.is_file())
+    if not files:
+        raise InputError([Problem(str(path), "has no files; save the intensities in it")])
+    return _overlay(str(path), [_read_file(file, checks_unit=checks_unit) for file in files])
+
+
+def _overlay(name: str, parts: Sequence[IntensitySeries]) -> IntensitySeries:
+    """Join series. A later one replaces the earlier values, except where it has a gap."""
+    bounds_s = np.unique(np.concatenate([np.append(part.start_s, part.end_s) for part in parts]))
+    mg_per_kwh = np.full(len(bounds_s) - 1, -1)
+    for part in parts:
+        firsts, ends = np.searchsorted(bounds_s, [part.start_s, part.end_s])
+        for first, end, value in zip(firsts, ends, part.mg_per_kwh, strict=True):
+            mg_per_kwh[first:end] = value
+    has_value = mg_per_kwh >= 0
+    choices = dict.fromkeys(choice for part in parts for choice in part.notes.choices)
+    faults = (fault for part in parts for fault in part.notes.faults)
+    remarks = {remark.message: remark for part in parts for remark in part.remarks}
+    return IntensitySeries(
+        name,
+        bounds_s[:-1][has_value],
+        bounds_s[1:][has_value],
+        mg_per_kwh[has_value],
+        FileNotes(tuple(choices), tuple(faults)),
+        tuple(remarks.values()),
+    )
+
+
+def _read_file(path: Path, *, checks_unit: bool) -> IntensitySeries:
     from gridpact.energy.series.times import find_usual_step_s, read_starts
 
     columns = _read_columns(path)
+    if any(_MAPS_SANDBOX in cells for cells in columns.cells.values()):
+        message = Message(
+            "has the invented values of Electricity Maps' sandbox, marked {mark}; download the "
+            "series again with a key for real data",
+            mark=_MAPS_SANDBOX,
+        )
+        raise InputError([Problem(columns.file, message)])
     name, mg_per_unit = _choose_column(columns)
     starts_s, ends_s = read_starts(columns, name)
     values = _read_values(columns, name, mg_per_unit, starts_s)
@@ -189,7 +233,7 @@ def _read_columns(path: Path) -> Columns:
     if not {_MAPS_TIME, _MAPS_VALUE} <= columns.cells.keys():
         return columns
     # The records also have the times at which they were created and updated.
-    keys = (_MAPS_TIME, _MAPS_VALUE, _MAPS_KIND)
+    keys = (_MAPS_TIME, _MAPS_VALUE, _MAPS_KIND, _MAPS_METHOD)
     cells = {key: columns.cells[key] for key in keys if key in columns.cells}
     return replace(columns, cells=cells, units={_MAPS_VALUE: "g/kWh"} | columns.units)
 

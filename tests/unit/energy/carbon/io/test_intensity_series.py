@@ -90,6 +90,43 @@ def test_a_life_cycle_column_gets_a_remark_if_it_is_used(
     assert len(read_intensity_series(path).remarks) == count
 
 
+def test_sandbox_values_are_recognised_and_rejected(tmp_path: Path) -> None:
+    path = tmp_path / "recent.json"
+    for method in ("TIME_SLICER_AVERAGE", "SANDBOX_MODE_DATA"):
+        records = [
+            {"datetime": time, "carbonIntensity": 300, "estimationMethod": own}
+            for time, own in zip(UTC_TIMES, (None, None, method), strict=True)
+        ]
+        path.write_text(json.dumps({"history": records}), encoding="utf-8")
+        assert is_intensity_series(path, lambda: False)
+        if method != "SANDBOX_MODE_DATA":
+            assert read_intensity_series(path).list_means(HOURS_S, HOUR) == [300_000] * 3
+    for source in (path, tmp_path):
+        with pytest.raises(InputError, match="SANDBOX_MODE_DATA"):
+            read_intensity_series(source)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_later_files_of_a_folder_win_except_in_their_gaps(tmp_path: Path, seed: int) -> None:
+    rng, quarter_s = Random(seed), HOUR // 4
+    with pytest.raises(InputError):
+        read_intensity_series(tmp_path)
+    (tmp_path / ".download").write_text("{")
+    expected: dict[int, int] = {}
+    for name in "abcd":
+        step_s, first_s = rng.choice((quarter_s, HOUR)), FIRST_S + HOUR * rng.randrange(12)
+        rows = ["start,mg_per_kwh"]
+        for start_s in range(first_s, first_s + 5 * step_s, step_s):
+            value = rng.randrange(1000, 9000) if start_s == first_s or rng.random() < 0.7 else None
+            rows.append(f"{start_text(start_s)},{value or ''}")
+            if value:
+                expected |= dict.fromkeys(range(start_s, start_s + step_s, quarter_s), value)
+        (tmp_path / f"{name}.csv").write_text("\n".join(rows))
+    starts_s = range(FIRST_S, FIRST_S + 18 * HOUR, quarter_s)
+    means = read_intensity_series(tmp_path).list_means(starts_s, quarter_s)
+    assert means == list(map(expected.get, starts_s))
+
+
 def test_rare_iso_forms_are_read(tmp_path: Path) -> None:
     path = write(tmp_path, "start,mg_per_kwh", ["2024-10-27T00Z", "2024-W43-7T01Z"], [",5000"] * 2)
     assert read_intensity_series(path).start_s.tolist() == HOURS_S[:2]
