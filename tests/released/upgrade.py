@@ -51,11 +51,11 @@ FOURTH = "sonnfeld-validators/validator-4"
 HOMES = (SECOND, OFFICE, THIRD, FOURTH)
 QUORUM = HOMES[:3]
 MEMBERS = """\
-Name;Zählpunkt;Richtung;Straße;PLZ;Ort;Anlage kWp;USt-Status;UID
-Ada Moser;{};Verbrauch;Weg 1;4020;Linz;;;
-Ben Kern;{};Verbrauch;Weg 2;4020;Linz;;standard;ATU12345675
-Ben Kern;{};Einspeisung;Weg 2;4020;Linz;10;standard;ATU12345675
-Cleo Größ;{};Verbrauch;Weg 3;4020;Linz;;;
+Name;Zählpunkt;Richtung;Straße;PLZ;Ort;Anlage kWp;Technologie;USt-Status;UID
+Ada Moser;{};Verbrauch;Weg 1;4020;Linz;;;;
+Ben Kern;{};Verbrauch;Weg 2;4020;Linz;;;standard;ATU12345675
+Ben Kern;{};Einspeisung;Weg 2;4020;Linz;10;pv-rooftop;standard;ATU12345675
+Cleo Größ;{};Verbrauch;Weg 3;4020;Linz;;;;
 """
 ADA, BEN, CLEO = "m1", "m2", "m3"
 FIRST_DAY = date(2024, 10, 26)

@@ -11,6 +11,7 @@ from tests.support import community_folder
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, with_sender
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 
 TABLE = (
@@ -41,7 +42,20 @@ def init(parent, market="auction", *options):
     return folder
 
 
+def state_solar(table):
+    """Return a member table with a column of technologies, unless it has one."""
+    header, *rows = table.splitlines()
+    if "technolog" in header.lower():
+        return table
+    rows = [f"{row};{'' if 'Verbrauch' in row else 'pv-rooftop'}" for row in rows]
+    return "\n".join([f"{header};Technologie", *rows, ""])
+
+
 def admit(folder, table=TABLE):
+    """Read a member table. The first plants are solar, where the community has to know that."""
+    office = Office.open(folder)
+    if (office.market.carbon or office.settings.certificates) and not read_people(folder):
+        table = state_solar(table)
     path = folder.parent / "members.csv"
     path.write_text(table, encoding="utf-8")
     return run("community", "members", folder, path)

@@ -137,6 +137,7 @@ def erase_member(db: Connection, member_id: str) -> None:
     db.execute("DELETE FROM identity_salts WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM mandates WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM sellers WHERE member_id = ?", (member_id,))
+    db.execute("DELETE FROM technologies WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM vat_steps WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM group_steps WHERE member_id = ?", (member_id,))
     db.execute(

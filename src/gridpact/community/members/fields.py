@@ -11,7 +11,7 @@ from decimal import Decimal
 
 from gridpact.community.member_types import Holding, Member
 from gridpact.community.members.fee_groups import format_groups
-from gridpact.community.members.sites import FUELS, Site
+from gridpact.community.members.sites import Site
 from gridpact.community.members.vat_statuses import format_statuses
 from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
 from gridpact.core.text.translation import Message
@@ -97,7 +97,7 @@ def format_details(member: Member, site: Site) -> dict[str, str]:
         "own": "yes" if member.is_own else "",
         "plant": _format_number(site.plant_w, 3) if site.plant_w or site.is_plant_stated else "",
         "battery": "" if site.battery_w is None else _format_number(site.battery_w, 3),
-        "technology": site.technology if site.plant_w or site.technology in FUELS else "",
+        "technology": site.technology,
         "co2": _format_factor(site),
         "bus": site.bus,
         "household": "yes" if site.is_household else "no",

@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from gridpact.ledger.rules.device_limits import Rating
     from gridpact.ledger.rules.fuel_history import Fuel
 
-DEFAULT_TECHNOLOGY = "pv-rooftop"
 FUELS = (*FUEL_MG_PER_KWH, "other")
 TECHNOLOGIES = (*RENEWABLE, *FUELS)
 PLANT_KW_MAX = 100_000
@@ -46,7 +45,8 @@ class Site(NamedTuple):
 
     plant_w: int = 0
     """Total power of the member's plants; 0 without any."""
-    technology: str = DEFAULT_TECHNOLOGY
+    technology: str = ""
+    """One of `TECHNOLOGIES`; empty if it is not stated."""
     bus: str = ""
     is_household: bool = True
     battery_w: int | None = None
@@ -55,8 +55,6 @@ class Site(NamedTuple):
     """Whether the office has stated `plant_w`, even as 0. Only then can it limit offers."""
     co2_mg_per_kwh: int | None = None
     """Emission factor of a plant that burns a fuel; None if it is not stated."""
-    is_technology_stated: bool = False
-    """Whether a cell names `technology`. Only then can it end a stored fuel."""
 
     def apply_fuel(self, fuel: Fuel | None) -> Site:
         """Return the site with a fuel, which outranks the technology of a registered plant."""
@@ -114,13 +112,12 @@ def read_site(name: str, rows: Sequence[Row]) -> Site:
     bus, is_household = find_row(rows, "bus").text("bus"), False not in answers
     return Site(
         plant_w=plant_w or 0,
-        technology=technology or DEFAULT_TECHNOLOGY,
+        technology=technology,
         bus=bus,
         is_household=is_household,
         battery_w=battery_w,
         is_plant_stated=plant_w is not None,
         co2_mg_per_kwh=co2_mg_per_kwh,
-        is_technology_stated=bool(technology),
     )
 
 

@@ -50,6 +50,8 @@ class SitePlan(NamedTuple):
     instructions: Sequence[tuple[Person, dict[str, Any]]] = ()
     warnings: Sequence[str | Message | Problem] = ()
     findings: Sequence[Finding] = ()
+    technologies: Mapping[str, str] = {}
+    """The changed technologies that the ledger does not record, by member id."""
 
 
 class Mode(ABC):

@@ -32,6 +32,7 @@ from gridpact.community.trading.market_days import (
 from gridpact.community.trading.own_price_checks import check_bound_prices, check_lost_prices
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.sites import read_sites
+from gridpact.community.trading.technologies import plan_technologies
 from gridpact.community.trading.terms import format_terms
 from gridpact.community.trading.unit_limits import feeds_in, plan_rating, read_registered_w
 from gridpact.core.model import BillLine
@@ -96,6 +97,7 @@ class Trading(Mode):
 
     def plan_sites(self, people: Sequence[Person], entries: Sequence[TableEntry]) -> SitePlan:
         office, instructions = self.office, []
+        entries, technologies = plan_technologies(office, people, entries)
         entries, fuels, findings = plan_fuels(office, people, entries)
         tasks, buses, warnings = plan_connections(office, people, entries)
         for person, entry in zip(people, entries, strict=False):
@@ -112,7 +114,7 @@ class Trading(Mode):
         # The choice comes first, because several validators accept it only before any meter.
         choice, notes = plan_grid_rules(office)
         tasks = [*choice, *tasks, *fuels, *plan_routes(office, people, buses, choice)]
-        return SitePlan(tasks, buses, instructions, [*warnings, *notes], findings)
+        return SitePlan(tasks, buses, instructions, [*warnings, *notes], findings, technologies)
 
     def get_first_day(self) -> date:
         return max(super().get_first_day(), self._get_first_settled_day())

@@ -205,6 +205,8 @@ def _plan_plant(office: Office, zone: Zone, person: Person, site: Site) -> Itera
     elif not site.plant_w:
         if any(holding.gives for holding in person.member.holdings):
             yield f"{name} earns no certificates; give the plant's power in a column 'plant kW'"
+    elif not site.technology:
+        yield f"{name} earns no certificates; give the kind of plant in a column 'technology'"
     elif site.technology not in zone.scheme.technologies:
         yield f"{name} earns no certificates: {zone.scheme.scheme} excludes {site.technology}"
     else:

@@ -95,9 +95,7 @@ def plan_fuels(office: Office, people: Sequence[Person], entries: Sequence[Table
 
 
 def _complete_site(site: Site, known: Fuel | None) -> Site:
-    """Fill in the fuel and the factor that a table leaves open."""
-    if known and not site.is_technology_stated:
-        site = site._replace(technology=known.technology)
+    """Fill in the factor that a table leaves open."""
     if site.co2_mg_per_kwh is not None:
         return site
     if known and known.technology == site.technology:

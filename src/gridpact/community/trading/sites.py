@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
+from gridpact.community.database.technologies import read_technologies
 from gridpact.community.member_types import Person
-from gridpact.community.members.sites import DEFAULT_TECHNOLOGY, PLANT_KW_MAX, Site
+from gridpact.community.members.sites import PLANT_KW_MAX, Site
 from gridpact.community.office import MARKET, Office
 from gridpact.community.trading.agents import read_instructions
 from gridpact.community.trading.fuels import read_fuel
@@ -21,6 +22,7 @@ from gridpact.operations.carbon import read_buses
 def read_sites(office: Office, people: Sequence[Person]) -> dict[str, Site]:
     """Return each member's current plant and grid bus by id, as the member table states them."""
     buses, sites = read_buses(office.folder), {}
+    technologies = read_technologies(office.folder)
     has_certificates = zone_key(MARKET, MARKET) in office.entries
     for person in people:
         device = office.value(device_key(person.id, f"{person.id}-plant"), Device)
@@ -30,7 +32,7 @@ def read_sites(office: Office, people: Sequence[Person]) -> dict[str, Site]:
             plant_w = registered_w or plant_w
         elif device or not has_certificates:
             plant_w = _read_instructed_power_w(office, person) or plant_w
-        technology = device.terms.technology if device else DEFAULT_TECHNOLOGY
+        technology = device.terms.technology if device else technologies.get(person.id, "")
         site = Site(plant_w, technology, buses.get(person.id, ""))
         site = site.apply_fuel(read_fuel(office, person.id))
         sites[person.id] = site.apply_rating(read_rating(office, person.id))

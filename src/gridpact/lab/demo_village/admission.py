@@ -157,8 +157,10 @@ def _describe_household(household: Household, preset: Preset) -> dict[str, objec
     """Return a household's row of the member table."""
     plant, has_mandate = household.plant, household.number % 3 > 0
     plant_w = plant.nominal_w if plant and household.number != UNCERTIFIED_HOME else 0
+    technology = "pv-rooftop" if plant else ""
     if fuel_plant := preset.fuel_plants.get(household.number):
         plant_w = fuel_plant.power_w
+        technology = fuel_plant.technology
     battery = preset.instructions.get(household.number, {}).get("battery")
     return {
         "member number": household.number,
@@ -172,7 +174,7 @@ def _describe_household(household: Household, preset: Preset) -> dict[str, objec
         "generation point": household.export_point if plant or fuel_plant else "",
         "from": FIRST_DAY,
         "plant kW": plant_w / W_PER_KW or "",
-        "technology": fuel_plant.technology if fuel_plant else "",
+        "technology": technology,
         "battery kW": battery["power_kw"] if battery else "",
         "bus": household.load.bus,
         "IBAN": build_iban(household.number),

@@ -9,7 +9,16 @@ from datetime import date
 
 import pytest
 from tests.support.community_folder import BEN, new_office
-from tests.support.trading_community import TABLE, admit, day, day_file, found, init, run
+from tests.support.trading_community import (
+    TABLE,
+    admit,
+    day,
+    day_file,
+    found,
+    init,
+    run,
+    state_solar,
+)
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.meter.settings import read_device
@@ -81,6 +90,7 @@ def test_plants_and_buses_come_from_the_table(tmp_path):
     bus = load_network(grid, tmp_path).buses[5].bus_id
     table = TABLE.replace("\n", f";{bus}\n").replace(f";{bus}", ";Bus", 1)
     wrong = tmp_path / "wrong.csv"
+    table = state_solar(table)
     wrong.write_text(table.replace(f";5;{bus}", ";5;Mars"), "utf-8")
     assert "no bus 'Mars' for Sun GmbH" in reject("members", folder, wrong)
     wrong.write_text(table.replace(";5;", ";fünf;"), "utf-8")

@@ -168,8 +168,10 @@ def test_a_community_without_carbon_rejects_a_series(tmp_path):
 def test_a_month_with_sun_gas_and_a_battery_is_billed_and_audited(tmp_path):
     table = (
         "Name;Zählpunkt;Richtung;bis;Anlage kW;Speicher kW;Technologie\n"
-        f"Ada Moser;{ADA};Verbrauch;{day(30)};;;\nSun GmbH;{SUN};Erzeugung;{day(30)};5;;\n"
-        f"Ben Kern;{BEN};;{day(30)};3;2;\nHotel Post;{GAS};Erzeugung;{day(30)};4;;gas\n"
+        f"Ada Moser;{ADA};Verbrauch;{day(30)};;;\n"
+        f"Sun GmbH;{SUN};Erzeugung;{day(30)};5;;pv-rooftop\n"
+        f"Ben Kern;{BEN};;{day(30)};3;2;pv-rooftop\n"
+        f"Hotel Post;{GAS};Erzeugung;{day(30)};4;;gas\n"
     )
     options = ("--carbon", "300", "--certificates", "granular", "--start", day(29))
     folder = found(tmp_path, "auction", *options, table=table).folder

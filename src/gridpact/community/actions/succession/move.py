@@ -34,6 +34,7 @@ from gridpact.community.database.consistency import record_ledger_position
 from gridpact.community.database.pseudonyms import Pseudonyms, save_pseudonyms
 from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.members.directory import read_people
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import (
     LEDGER,
     MARKET,
@@ -48,6 +49,7 @@ from gridpact.community.office import (
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.updates import plan_reports
 from gridpact.community.settings import read_settings
+from gridpact.community.trading.technologies import find_missing_technologies
 from gridpact.community.trading.unit_limits import lacks_limits
 from gridpact.community.trading.validators import Consortium, locate_local_validators
 from gridpact.core.codec import decode
@@ -88,7 +90,7 @@ from gridpact.operations.tariffs import STOPPED
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from gridpact.ledger.rules.genesis import Genesis
@@ -321,11 +323,9 @@ def finish_move(folder: Path, key: SigningKey) -> list[str]:
     office.finish(key)
     office.share_witness_key(key)
     remarks = []
-    if office.genesis.network and not read_buses(folder):
+    if columns := " and ".join(f"a column '{name}'" for name in _list_missing_columns(office)):
         command = command_line("members", folder, "FILE")
-        remarks.append(
-            f"members cannot trade yet; add a column 'bus' to the table and run `{command}`"
-        )
+        remarks.append(f"members cannot trade yet; add {columns} to the table and run `{command}`")
     else:
         # Readings that came after the old market's last day are now shared.
         shared = list(filter(office.is_shared, unsettled_days(office)))
@@ -346,6 +346,16 @@ def finish_move(folder: Path, key: SigningKey) -> list[str]:
         )
     discard_move(folder)
     return remarks
+
+
+def _list_missing_columns(office: Office) -> Iterator[str]:
+    """Yield the columns of the member table without which the new market connects nobody."""
+    if office.genesis.network and not read_buses(office.folder):
+        yield "bus"
+    people = read_people(office.folder)
+    sites = get_mode(office).read_sites(people)
+    if find_missing_technologies(office, [(person, sites[person.id]) for person in people]):
+        yield "technology"
 
 
 def _locate_parts(folder: Path) -> Path:

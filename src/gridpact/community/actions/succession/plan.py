@@ -28,6 +28,7 @@ from gridpact.community.modes.lookup import find_mode, get_mode
 from gridpact.community.office import command_line
 from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.tariffs.agreed import build_price_table
+from gridpact.community.trading.technologies import require_technologies
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
@@ -133,8 +134,14 @@ def select_carried(
 
 def check_members(office: Office, genesis: Genesis, settings: str, dropped: Iterable[str]) -> None:
     """Raise InputError unless the members fit the successor, by planning their connections."""
+    market = genesis.markets[0]
+    has_column = "technology" in get_mode(office).site_fields
+    if has_column and market.carbon and not office.market.carbon:
+        require_technologies(office)
     successor = office.with_changes(dict.fromkeys(dropped))
-    successor.genesis = replace(genesis, network="")
+    # Only a market's member table has buses and technologies, so `finish_move` asks for them.
+    market = replace(market, carbon=office.market.carbon)
+    successor.genesis = replace(genesis, network="", markets=[market])
     plan_refresh(successor.with_settings(parse_settings(settings, office.folder)))
 
 

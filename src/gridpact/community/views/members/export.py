@@ -16,6 +16,7 @@ from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.database.operator_totals import read_operator_totals
 from gridpact.community.database.replaced_values import read_replaced_values
 from gridpact.community.database.supplier_prices import read_supplier_history
+from gridpact.community.database.technologies import read_technologies
 from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
 from gridpact.community.members.applications import find_approved
@@ -91,6 +92,7 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         "supplier_prices": prices and prices[-1][1].to_json(),
         "supplier_price_history": [{"first_day": day} | item.to_json() for day, item in prices],
         "meter_names": read_meter_names(folder).get(person.id),
+        "technology": read_technologies(folder).get(person.id),
         "operator_totals": [
             row._asdict() for row in read_operator_totals(folder) if row.member == person.id
         ],

@@ -12,7 +12,6 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.member_types import key_of
 from gridpact.community.members.column_mapping import FEE, ColumnQuestion
-from gridpact.community.members.sites import DEFAULT_TECHNOLOGY
 from gridpact.community.members.terms import split_by_price
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, command_line
@@ -22,6 +21,7 @@ from gridpact.community.readings.night_feed_in import find_night_producers
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.tariffs.steps import convert_tariffs
 from gridpact.community.views.members.fee_questions import ask_about_groups
+from gridpact.core.model.members import SUN
 from gridpact.core.text.translation import Message, join_messages, verbatim
 from gridpact.energy.tables.calendar import LAST_DATE
 
@@ -212,7 +212,7 @@ def ask_about_fuels(office: Office, people: Sequence[Person]) -> Iterator[Questi
     sites = mode.read_sites(producers)
     for person in producers:
         site = sites[person.id]
-        if site.technology == DEFAULT_TECHNOLOGY and not site.battery_w:
+        if site.technology in {"", SUN} and not site.battery_w:
             text = Message(
                 "{name} has fed in on several nights, but counts as a solar plant without a "
                 "battery. If the plant burns a fuel, enter that as its technology. If the member "

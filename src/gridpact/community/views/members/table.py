@@ -82,6 +82,7 @@ HINTS = {
     "price": Message("Empty means the tariff's price, or else the common one."),
     "plant": Message("For forecasts and certificates. With the battery, it limits offers."),
     "battery": Message("The power at which it discharges, not its capacity."),
+    "technology": Message("A plant needs one if the community has certificates or traces CO₂."),
     "co2": Message("Per kWh of electricity. Empty means the default for gas or oil."),
     "bus": Message("Required if the community has a grid model."),
     "iban": Message("For direct debits and payouts."),

@@ -40,7 +40,8 @@ SERIES = "<b>#x_y & $z"
 def build_community(parent):
     rows = ["Name;Straße;Zählpunkt;Richtung;Anlage (kWp);technology;CO2 g/kWh"]
     rows += [f"Home {n};Ahornweg {n};{p};Verbrauch;;;" for n, p in enumerate(POINTS[:5], 1)]
-    rows += [f"Roof {n};Feldweg {n};{p};Erzeugung;1;;" for n, p in enumerate(POINTS[5:10], 1)]
+    roofs = enumerate(POINTS[5:10], 1)
+    rows += [f"Roof {n};Feldweg {n};{p};Erzeugung;1;pv-rooftop;" for n, p in roofs]
     rows += [f"Unit;Feldweg 9;{POINTS[10]};Erzeugung;2;gas;600"]
     options = "--start", small.day(30), "--term=wait=2h", "--carbon", 300
     office = small.found(parent, "auction", *options, table="\n".join(rows))

@@ -109,6 +109,8 @@ def _plan_sites(office: Office, sites: dict[str, Site], update: Update) -> dict[
         # A plant that loses its fuel has its registered technology again.
         office = office.with_changes(dict.fromkeys(replaced))
     planned |= get_mode(office).read_sites(update.people)
+    for member_id, technology in update.technologies.items():
+        planned[member_id] = planned[member_id]._replace(technology=technology)
     for member_id, bus in update.buses.items():
         planned[member_id] = planned[member_id]._replace(bus=bus)
     for person, instructions in update.instructions:

@@ -21,6 +21,7 @@ from gridpact.community.members.fields import Fields
 from gridpact.community.members.table import TableEntry
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
+from gridpact.community.trading.technologies import ask_for_technology, find_missing_technologies
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -64,6 +65,8 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
     if member_id and person.id != member_id:
         text = Message("Change the name and the metering points in two separate steps.")
         raise InputError([Problem("name", text)])
+    if find_missing_technologies(office, [(person, entry.site)]):
+        raise InputError([Problem("technology", ask_for_technology(person))])
     # A table's plain status keeps the stored dates, but a form shows them and can remove them.
     member = person.member.with_vat_timeline(entry.member.vat_timeline)
     member = replace(member, group_steps=entry.member.group_steps)

@@ -123,7 +123,7 @@ def read_fields(
     has_vat_id = find_mode(settings.market).allows_reverse_charge(settings)
     reader = MemberReader(settings.country, profile, has_vat_id, [])
     member, site = reader.read(name, rows, holdings), read_site(name, rows)
-    if not problems and site.is_technology_stated and (fault := check_factor(site)):
+    if not problems and site.technology and (fault := check_factor(site)):
         problems.append(Problem("co2", fault))
     errors = (*_check_details(member, fields), *_check_points(name, holdings, others))
     if problems := problems + [Problem(field, text) for field, text in errors]:

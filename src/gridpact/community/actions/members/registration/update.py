@@ -22,6 +22,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.ended_holdings import read_ended_holdings, save_ended_holdings
 from gridpact.community.database.members import save_members
 from gridpact.community.database.replaced_values import ReplacedValue, insert_replaced_values
+from gridpact.community.database.technologies import save_technologies
 from gridpact.community.database.timeline import save_tariffs
 from gridpact.community.facts.differences import correct_open_tariffs
 from gridpact.community.facts.timeline import revert_undated
@@ -109,6 +110,8 @@ class Update(NamedTuple):
     """Remarks on members that do not change. They were warnings when those were entered."""
     findings: Sequence[Finding] = ()
     """The findings on changed fuels, and on own prices that need an approval."""
+    technologies: Mapping[str, str] = MappingProxyType({})
+    """The changed technologies that the ledger does not record, by member id."""
 
     @property
     def corrections(self) -> list[str]:
@@ -207,7 +210,8 @@ def plan_update(
         days = {day for day in days if day >= min(affected_from.values())}
     elif not tasks:
         days -= open_days - find_stale_days(office, people).keys()
-    connecting, buses, instructions, warnings, findings = mode.plan_sites(people, entries)
+    sites = mode.plan_sites(people, entries)
+    connecting, buses, instructions, warnings, findings, technologies = sites
     tasks, remarks = [*tasks, *connecting], [*warnings]
     try:
         require_issued(office)
@@ -236,9 +240,10 @@ def plan_update(
         for task in tasks
         if isinstance(task.body, SetFuel) and isinstance(task.payload, Fuel)
     }
+    kinds = {key: f"; {name}" for key, name in technologies.items() if name}
     old_buses = read_buses(office.folder) if buses else {}
     moves = {key: f"; bus {bus}" for key, bus in buses.items() if bus != old_buses.get(key)}
-    touched = {*plants, *fuels, *moves, *with_new_terms}
+    touched = {*plants, *kinds, *fuels, *moves, *with_new_terms}
     billed = set(filter(office.settings.bills_day, open_days))
     waiting = {day: names for day, names in settlement.waiting.items() if day in billed}
     ended = plan_records(office, known, people)
@@ -258,6 +263,7 @@ def plan_update(
                 (
                     differences := describe_differences(before[person.id], person.member)
                     + plants.get(person.id, "")
+                    + kinds.get(person.id, "")
                     + fuels.get(person.id, "")
                     + moves.get(person.id, "")
                 )
@@ -273,6 +279,7 @@ def plan_update(
         tariffs=office.planned_tariffs,
         replaced=list_replaced_values(office, known, people, is_table=False),
         findings=[*findings, *list_findings("approval_needed", Level.WARNING, unapproved)],
+        technologies=technologies,
     )
 
 
@@ -370,6 +377,7 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     stored = read_people(office.folder)
     with write_database(office.folder) as db:
         save_members(db, update.people, stored)
+        save_technologies(db, update.technologies)
         insert_replaced_values(db, update.replaced)
         save_ended_holdings(db, update.ended)
         if update.tariffs is not None:

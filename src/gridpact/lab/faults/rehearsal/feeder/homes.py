@@ -79,13 +79,12 @@ class Neighbourhood:
 
     def write_table(self, path: Path) -> Path:
         """Write the member table. Each member's bus has the member's id."""
-        rows = [
-            "Name,IBAN,street,town,VAT status,VAT id,metering point,direction,plant kW,bus,from"
-        ]
+        details = "Name,IBAN,street,town,VAT status,VAT id"
+        rows = [f"{details},metering point,direction,plant kW,technology,bus,from"]
         for number, (member, home) in enumerate(HOMES.items(), start=1):
             person = f"Home {number},{make_iban(number)},Weg {number},Linz"
             tax = f"{home.vat_status},{'' if home.vat_status == 'private' else 'ATU13585627'}"
-            use = f"generation,{home.plant_kw}" if home.plant_kw else "consumption,"
+            use = f"generation,{home.plant_kw},pv-rooftop" if home.plant_kw else "consumption,,"
             rows.append(f"{person},{tax},{_name_point(member)},{use},{member},{self.days[0]}")
         return _write_rows(path, rows)
 
