@@ -144,8 +144,11 @@ def _ask_about_losses(office: Office, rows: Sequence[_Row]) -> Iterator[Question
         payers=_name_some("; ", payers),
         price=Decimal(cents_text(highest)),
     )
-    finding = Finding("price_below_cost", Level.WARNING, text)
-    yield Question(_LOW_PRICES, finding, f"{lowest} {highest}", changes_documents=False)
+    # A social tariff is ordinary. If no consumer pays nearly as much, a price may be mistyped.
+    dearest = max(get_latest_price(holding, shared) for _, holding in rows if holding.takes)
+    is_doubtful = 2 * highest > 3 * dearest
+    finding = Finding("price_below_cost", Level.CONFIRM if is_doubtful else Level.WARNING, text)
+    yield Question(_LOW_PRICES, finding, f"{lowest} {highest}", changes_documents=is_doubtful)
 
 
 def ask_about_column(office: Office, column: ColumnQuestion) -> Question:
@@ -219,8 +222,8 @@ def ask_about_fuels(office: Office, people: Sequence[Person]) -> Iterator[Questi
                 "has a battery, enter its power.",
                 name=person.member.name,
             )
-            finding = Finding("fuel_unknown", Level.WARNING, text)
-            yield Question(f"fuel:{person.id}", finding, member=person.id, changes_documents=False)
+            finding = Finding("fuel_unknown", Level.CONFIRM, text)
+            yield Question(f"fuel:{person.id}", finding, member=person.id)
 
 
 def _name_some(separator: str, names: Sequence[str | Message]) -> Message:

@@ -106,7 +106,7 @@ class Update(NamedTuple):
     """The names of the table's columns that are not read."""
     replaced: Sequence[ReplacedValue] = ()
     """The members' values before the change, by which an older table is recognised later."""
-    notes: Sequence[Message] = ()
+    notes: Sequence[Message | Problem] = ()
     """Remarks on members that do not change. They were warnings when those were entered."""
     findings: Sequence[Finding] = ()
     """The findings on changed fuels, and on own prices that need an approval."""
