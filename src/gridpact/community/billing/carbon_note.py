@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.grid_factor import read_grid_factor
 from gridpact.community.billing.member_carbon import Footprint, compute_footprint
 from gridpact.core.model.certificates import DailyUse
-from gridpact.core.text.translation import Energy, Message, join_messages
+from gridpact.core.text.translation import Energy, Message, Translator, join_messages
 from gridpact.core.units import UG_PER_KG
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.settlement.carbon import covered_wh
@@ -15,7 +17,7 @@ from gridpact.ledger.settlement.carbon import covered_wh
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.community.invoicing.types import Day
+    from gridpact.community.invoicing.types import Day, Document
     from gridpact.community.office import Office
 
 
@@ -28,9 +30,7 @@ def note_carbon(
         has_estimates: whether some readings were not measured, so that their carbon is estimated.
     """
     energies = [(day.day, day.community_wh, day.grid_wh) for day in days]
-    footprint = compute_footprint(
-        office.view, member, energies, office.settings.grid_co2_mg_per_kwh
-    )
+    footprint = compute_footprint(office.view, member, energies, read_grid_factor(office))
     if footprint and has_estimates:
         footprint = footprint._replace(is_estimated=True, is_market_based_estimated=True)
     carbon = _state_footprint(footprint) if footprint else None
@@ -46,11 +46,34 @@ def note_carbon(
     return join_messages(" ", carbon, certificates) if carbon else certificates
 
 
+def restore_earlier_wording(document: Document) -> Document:
+    """Return a draft with the note on carbon that releases up to 0.7.0 wrote, to find its hash."""
+    translator, mark = Translator(document.language), "\0"
+    head, _, tail = translator.render(_state_grid_part(mark)).partition(mark)
+    notes = tuple(
+        translator.render(_state_estimate(note.removeprefix(head).removesuffix(tail)))
+        if note.startswith(head) and note.endswith(tail)
+        else note
+        for note in document.notes
+    )
+    return replace(document, notes=notes)
+
+
+def _state_grid_part(mass: Decimal | str) -> Message:
+    return Message("CO2 of your energy from the grid: {mass} kg estimated.", mass=mass)
+
+
+def _state_estimate(mass: Decimal | str) -> Message:
+    return Message("CO2 of your consumption: {mass} kg estimated.", mass=mass)
+
+
 def _state_footprint(footprint: Footprint) -> Message:
     mass = _to_kg(footprint.mass_ug)
+    if footprint.is_grid_only:
+        return _state_grid_part(mass)
     if footprint.market_based_ug is None:
         if footprint.is_estimated:
-            return Message("CO2 of your consumption: {mass} kg estimated.", mass=mass)
+            return _state_estimate(mass)
         return Message("CO2 of your consumption: {mass} kg traced.", mass=mass)
     market: Decimal | Message = _to_kg(footprint.market_based_ug)
     if footprint.is_market_based_estimated:

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from datetime import date
 
+    from gridpact.community.billing.grid_factor import GridFactor
     from gridpact.operations.view import LedgerView
 
 
@@ -33,28 +34,33 @@ class Footprint(NamedTuple):
     market_based_ug: int | None
     """The carbon by contracts and certificates; None without certificates or allowances."""
     is_market_based_estimated: bool
+    is_grid_only: bool
+    """Whether `mass_ug` omits the neighbours' energy, because nobody had to state its origin."""
 
 
 def compute_footprint(
     view: LedgerView,
     member: str,
     days: Iterable[tuple[date, int, int]],
-    grid_mg_per_kwh: int | None,
+    factor: GridFactor | None,
 ) -> Footprint | None:
     """Return a member's carbon; None without consumption, or if any day's carbon is unknown.
 
     Args:
         days: each day with the member's Wh from neighbours and from the grid.
-        grid_mg_per_kwh: the office's factor for untraced energy; by default the market's.
+        factor: the office's factor for untraced energy; by default the market's.
     """
     has_carbon = view.genesis.markets[0].carbon is not None
     plants = view.list_names(fuel_key(""))
+    first_market_day = view.genesis.terms[0].first_day if view.genesis.terms else ""
     mass_ug = market_based_ug = consumed_wh = 0
     is_estimated = is_market_based_estimated = has_certificates = False
+    has_market_days = False
     traced_days = []
     for day, bought_wh, grid_wh in days:
         name = day.isoformat()
         statement = read_corrected_carbon(view, member, name) if has_carbon else None
+        has_market_days |= has_carbon and name >= first_market_day
         traced_ug = estimated_ug = 0
         untraced_wh = import_wh = bought_wh + grid_wh
         consumed_wh += import_wh
@@ -70,6 +76,7 @@ def compute_footprint(
             # Only tracing tells how much of the neighbours' energy came from a fuel.
             if bought_wh and any(get_fuel(view, plant, name) for plant in plants):
                 return None
+            grid_mg_per_kwh = factor(day) if factor else None
             if (day_ug := _estimate_ug(view, name, bought_wh, grid_wh, grid_mg_per_kwh)) is None:
                 return None
             estimated_ug = floor_divide(day_ug * untraced_wh, import_wh)
@@ -94,6 +101,7 @@ def compute_footprint(
         traced_days,
         market_based_ug if has_instruments else None,
         is_market_based_estimated,
+        is_grid_only=not (has_market_days or traced_days or has_instruments),
     )
 
 

@@ -49,6 +49,7 @@ CONTRACTS = "contracts"
 MINIMUM_AMOUNT_MAX = 100
 CO2_MAX = 2000
 """Grams per kWh, more than any power station causes."""
+Grams = Annotated[float, Meta(ge=0, le=CO2_MAX)]
 
 
 class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
@@ -93,7 +94,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Sentences that are printed on every invoice and credit note."""
     acknowledged: tuple[Literal["retail_without_vat", "supplier_duties"], ...] = ()
     """Codes of lasting warnings that you have dealt with, which then become notes."""
-    grid_co2_g_per_kwh: Annotated[float, Meta(ge=0, le=CO2_MAX)] | None = None
+    grid_co2_g_per_kwh: Grams | Annotated[dict[date, Grams], Meta(min_length=1)] | None = None
     """CO2 of a kWh from the grid, to estimate untraced carbon; by default the term `carbon`."""
     tariffs: dict[str, Cents | Steps] = {}
     """Prices of shared energy by the tariff that the member table names."""
@@ -284,12 +285,6 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     def zone(self) -> tzinfo:
         """Zone in which days begin."""
         return parse_zone(self.time_zone)
-
-    @property
-    def grid_co2_mg_per_kwh(self) -> int | None:
-        """The grid's emission factor in mg of CO2 per kWh; None if it is not set."""
-        grams = self.grid_co2_g_per_kwh
-        return None if grams is None else round(grams * 1000)
 
     def tariff(self, name: str) -> list[tuple[date, int]]:
         """Return a tariff's prices, each with its first day; empty for an unknown tariff."""

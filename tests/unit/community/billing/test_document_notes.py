@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import msgspec
 import pytest
 from pypdf import PdfReader
+from tests.support.community_folder import new_office
 from tests.support.document_cases import INVOICE
 from tests.support.sepa_office import configure
 from tests.support.trading_community import run
@@ -25,7 +26,7 @@ from tests.support.trading_invoices import (
 from gridpact import Community
 from gridpact.community.actions.billing.issuance.issue import total_nano
 from gridpact.community.actions.billing.issuance.lost_documents import Sources
-from gridpact.community.billing.carbon_note import note_carbon
+from gridpact.community.billing.carbon_note import note_carbon, restore_earlier_wording
 from gridpact.community.billing.compared_energy import ComparedEnergy
 from gridpact.community.billing.comparison_note import note_comparison
 from gridpact.community.billing.drafts import note_estimates
@@ -127,6 +128,22 @@ def test_without_a_factor_an_invoice_states_no_carbon(tmp_path):
     path = office.folder / SETTINGS
     path.write_text("grid_co2_g_per_kwh = 300\n" + path.read_text("utf-8"), "utf-8")
     assert note_carbon(Office.open(office.folder), "m1", days).parameters == {"mass": 3}
+
+
+@pytest.mark.parametrize(
+    ("language", "earlier"),
+    [
+        ("en", "CO2 of your consumption: 3.1 kg estimated."),
+        ("de", "CO2 Ihres Verbrauchs: 3,1 kg geschätzt."),
+    ],
+)
+def test_a_figure_for_the_grid_alone_gets_back_its_earlier_wording(tmp_path, language, earlier):
+    office, days = new_office(tmp_path), [Day(NOVEMBER, 5000, 10_000)]
+    office = office.with_settings(msgspec.structs.replace(office.settings, grid_co2_g_per_kwh=310))
+    note = Translator(language).render(note_carbon(office, "m1", days))
+    assert note != earlier
+    draft = replace(INVOICE, language=language, notes=(note, "Thanks."))
+    assert restore_earlier_wording(draft).notes == (earlier, "Thanks.")
 
 
 def test_a_lost_document_with_earlier_wordings_is_proved_by_its_pdf():

@@ -25,6 +25,7 @@ from gridpact.apps.web.market.details import Details, DetailsReader
 from gridpact.apps.web.market.grid import Grid, GridSlot, Home
 from gridpact.apps.web.market.intensity import DayFactors, mix_plants, read_fuels
 from gridpact.apps.web.market.privacy import Step, find_street
+from gridpact.community.billing.grid_factor import read_grid_factor
 from gridpact.community.views.energy.day_source import read_memberships
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.errors import InputError
@@ -220,7 +221,8 @@ class MarketReader:
             series = get_intensities(view, market.market, name)
         if market.carbon is None:
             community = folder.community
-            grid = community.read().office.settings.grid_co2_mg_per_kwh if community else None
+            factor = read_grid_factor(community.read().office) if community else None
+            grid = factor(day.day) if factor else None
         if grid is None:
             return None
         plants = market.carbon.generation_mg_per_kwh if market.carbon else 0

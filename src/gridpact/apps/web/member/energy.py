@@ -14,6 +14,7 @@ from gridpact.apps.web.member.energy_chart import draw_day, draw_days, sum_slots
 from gridpact.apps.web.member.periods import Length, Period
 from gridpact.apps.web.member.prices import read_charges, read_slot_charges
 from gridpact.community.billing.carbon_sources import GridSources, read_grid_sources
+from gridpact.community.billing.grid_factor import read_grid_factor
 from gridpact.community.billing.member_carbon import Footprint, compute_footprint
 from gridpact.community.office import INTERVAL_S
 from gridpact.community.views.energy.types import Slot, SlotQuality, Totals, add_totals
@@ -70,7 +71,7 @@ class PeriodView(NamedTuple):
     grid_sources: GridSources
     """The source of the grid's intensity in the traced carbon."""
     grid_mg_per_kwh: int | None
-    """The office's factor for carbon that is not traced; None if the market's applies."""
+    """The office's factor for carbon that is not traced; None unless all days have the same one."""
     saving: PeriodSaving | None
     """None if the saving is known only on the office's server."""
     price_micro_per_kwh: int | None
@@ -200,13 +201,15 @@ class EnergyReader:
         self, days: dict[date, Totals]
     ) -> tuple[Footprint | None, GridSources, int | None]:
         community = self._context.folder.community
-        factor = community.read().office.settings.grid_co2_mg_per_kwh if community else None
+        factor = read_grid_factor(community.read().office) if community else None
         energies = [(day, own.bought_wh, own.grid_import_wh) for day, own in days.items()]
+        factors = set(map(factor, days)) if factor else set()
+        common = factors.pop() if len(factors) == 1 else None
         with self._read_ledger() as view:
             footprint = compute_footprint(view, self._member, energies, factor)
             traced = footprint.traced_days if footprint else []
             market = view.genesis.markets[0].market
-            return footprint, read_grid_sources(view, market, self._member, traced), factor
+            return footprint, read_grid_sources(view, market, self._member, traced), common
 
     def _read_ledger(self) -> AbstractContextManager[LedgerView]:
         folder = self._context.folder

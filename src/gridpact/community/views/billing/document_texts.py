@@ -132,6 +132,7 @@ _NOTES = (
         replaced=_VALUE,
         days=_VALUE,
     ),
+    Message("CO2 of your energy from the grid: {mass} kg estimated.", mass=_VALUE),
     Message("CO2 of your consumption: {mass} kg traced.", mass=_VALUE),
     Message("CO2 of your consumption: {mass} kg estimated.", mass=_VALUE),
     Message(

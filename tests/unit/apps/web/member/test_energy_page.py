@@ -36,7 +36,8 @@ def client(folder, tmp_path_factory):
 def test_the_last_day_has_its_split_savings_and_carbon(client):
     text = words_of(client.get("/me"))
     assert "You used on 1 December 2026 24.0 kWh 33% local" in text
-    assert "You saved €1.20 before fees From neighbours 33% Your CO₂ 3.2 kg estimated" in text
+    assert "You saved €1.20 before fees From neighbours 33%" in text
+    assert "CO₂ from the grid 3.2 kg estimated" in text
     assert "Neighbours 8.0 kWh Grid 16.0 kWh" in text
     assert "Your trading" not in text
 

@@ -88,6 +88,7 @@ def write_document(language, country, currency):
             energy=Energy(1500),
             total=Energy(1_234_567),
         ),
+        say("CO2 of your energy from the grid: {mass} kg estimated.", mass=Decimal("1234.5")),
         "Ab Mai: neue Preise, 1,5 ct weniger",
     )
     reason = PROFILE.get_vat("small_business", "private", date(2027, 1, 1), language).reason

@@ -215,6 +215,7 @@ GRID_CO2 = Field(
     Message("CO₂ of electricity from the grid"),
     Number(0, CO2_MAX, 1, "g/kWh", required=False),
     Message("Optional, to estimate members' CO₂. Suppliers print it on their bills."),
+    Dating.EXTENDS_BACK,
 )
 MAIL = (
     Field(

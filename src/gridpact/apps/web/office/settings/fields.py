@@ -184,6 +184,8 @@ def _apply_dating(dating: Dating, stored: Any, value: Any, form: Form, timeline:
         if not steps:
             return None
         value = 0
+    if dating is Dating.EXTENDS_BACK and value is None:  # An empty field removes all values.
+        return None
     if dating is Dating.SINGLE:
         return {read_since(form): value}
     if steps and value == steps[max(steps)]:

@@ -207,7 +207,9 @@ def _render_general(request: WebRequest, form: Form) -> Response[Any]:
     stored = fill_form(context, groups).values
     form.values = stored | {PROFILE: _read_profile_name(office)} | form.values
     form.values[SHARING_KEY.name] = office.sharing_key
-    return render_tab(request, "general", form, groups=groups)
+    rows = list_step_rows([known.GRID_CO2], office.settings, context.translator)
+    has_factor = office.settings.grid_co2_g_per_kwh is not None
+    return render_tab(request, "general", form, groups=groups, has_factor=has_factor, steps=rows)
 
 
 def _render_payments(request: WebRequest, form: Form) -> Response[Any]:

@@ -8,7 +8,7 @@ from litestar import Response, get, post
 
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
-from gridpact.apps.web.office.settings.community_fields import BILLING, build_vat_field
+from gridpact.apps.web.office.settings.community_fields import BILLING, GRID_CO2, build_vat_field
 from gridpact.apps.web.office.settings.editing import (
     PATH,
     begin_saving,
@@ -70,7 +70,7 @@ def withdraw_change(request: WebRequest) -> Response[Any]:
     office = context.community.read().office
     settings, entry = office.settings, form.values.get("entry", "")
     billing = [BILLING, build_vat_field(settings.general_profile)]
-    fields = [*billing, *list_fields(build_groups(office))]
+    fields = [*billing, GRID_CO2, *list_fields(build_groups(office))]
     for table in list_tables(office).values():
         fields += table.build_fields(settings.general_profile, context.translator)
     key, day = form.values.get("key"), form.read_date("day")
@@ -79,7 +79,7 @@ def withdraw_change(request: WebRequest) -> Response[Any]:
             changes = {row.field.locate(entry): remove_step(row.field, day, office, entry)}
             if new := check_changes(request, form, changes):
                 back = f"{PATH}/payments" if row.field in billing else PRICES
-                return begin_saving(request, new, back)
+                return begin_saving(request, new, PATH if row.field is GRID_CO2 else back)
     problems = [problem for problem in form.problems if isinstance(problem, Problem)]
     message = Message("This change has already been withdrawn.")
     raise InputError(problems or [Problem("", message)])
