@@ -100,15 +100,17 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             *check_drafts(office, self.period, bills, today),
             *check_corrected_drafts(office, self.period, bills),
             *check_missing_replacements(office, bills),
-            *check_outdated_days(office, self.period),
             *check_unknown_rows(office, bills),
             *check_late_payments(office, bills),
             *DebitForecast(office).check(bills),
             *list_findings("no_replacement", Level.NOTE, _explain_empty_replacements(bills)),
         ]
-        if bills or not read_bills(office, self.period):  # Otherwise it only writes missing files.
+        if bills or not read_bills(office, self.period):
             findings += check_questions(office, self.period)
             findings += [*check_billed_days(office), *check_released_days(office, self.period)]
+        else:  # It only writes missing files, which no answer can change.
+            findings = list(map(_drop_question, findings))
+        findings += check_outdated_days(office, self.period)
         if has_limit(office):
             billed, _ = project_billing(office, plan_days(office, self.period))
             tasks = plan_issue(billed, self.period, bills)
@@ -152,6 +154,10 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
                 period=DayRange(*settings.days_of(earlier)),
             )
             yield Finding("earlier_period_open", Level.CONFIRM, text)
+
+
+def _drop_question(finding: Finding) -> Finding:
+    return replace(finding, level=Level.WARNING) if finding.level is Level.CONFIRM else finding
 
 
 def _explain_empty_replacements(bills: Sequence[ClosedBill]) -> Iterator[Message]:

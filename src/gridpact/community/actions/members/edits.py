@@ -328,7 +328,7 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
         *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
         *(Finding("column_doubtful", Level.CONFIRM, item.message) for item in update.questions),
         *update.findings,
-        *list_findings("member_incomplete", Level.CONFIRM, update.obstacles),
+        *list_findings("member_incomplete", Level.WARNING, update.obstacles),
         *list_findings("member_remark", Level.WARNING, update.remarks),
         *list_findings("member_remark", Level.NOTE, update.notes),
         *list_findings("correction", Level.NOTE, (item.describe() for item in update.changes)),

@@ -49,6 +49,9 @@ USUAL_PERIODS = 12
 """The number of earlier periods with which an amount is compared; a year has all seasons."""
 HIGH_FACTOR, LOW_FACTOR = 3, 10
 """An amount per day is unusual if it is so many times above or below all earlier ones."""
+PROSUMER_FACTOR = 4
+"""It replaces `HIGH_FACTOR` for a member with a plant behind its meter, whose amounts are the
+remainders of load and generation, and swing more with the seasons than either."""
 MARGIN_CENTS = 2_000
 """The least difference that is worth a warning, since small amounts vary much with the weather."""
 NAMED_MAX = 10
@@ -307,16 +310,20 @@ def _find_unusual(
             if (past_cents := totals.get((person.id, name, is_owed)))
             and (past_days := _count_days(person, start, *span))
         ]
-        if usual and (usual_cents := _find_exceeded(cents, usual)) is not None:
+        if usual and (usual_cents := _find_exceeded(person, cents, usual)) is not None:
             yield _Unusual(period, person.member.name, cents, usual_cents)
 
 
-def _find_exceeded(cents: int, usual: Sequence[int]) -> int | None:
+def _find_exceeded(person: Person, cents: int, usual: Sequence[int]) -> int | None:
     """Return the highest or the lowest usual amount if an amount is far beyond it."""
     high, low = max(usual), min(usual)
-    if cents > max(HIGH_FACTOR * high, high + MARGIN_CENTS):
+    has_plant = any(holding.gives for holding in person.member.holdings)
+    is_prosumer = has_plant and any(holding.takes for holding in person.member.holdings)
+    if cents > max((PROSUMER_FACTOR if is_prosumer else HIGH_FACTOR) * high, high + MARGIN_CENTS):
         return high
-    return low if low > max(LOW_FACTOR * cents, cents + MARGIN_CENTS) else None
+    # Winter can end a plant's surplus, and summer its owner's purchases.
+    is_low = not has_plant and low > max(LOW_FACTOR * cents, cents + MARGIN_CENTS)
+    return low if is_low else None
 
 
 def _count_days(person: Person, start: date, first_day: date, last_day: date) -> int:

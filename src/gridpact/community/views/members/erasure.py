@@ -108,7 +108,7 @@ def check_erasure(office: Office, person: Person, today: date) -> Iterator[Findi
             "Afterwards, nobody's readings of these days can be corrected: {days}.",
             days=DayRange(days[0], days[-1]),
         )
-        yield Finding("erasure_ends_days", Level.CONFIRM, text)
+        yield Finding("erasure_ends_days", Level.NOTE, text)
 
 
 def list_obstacles(office: Office, person: Person, today: date | None = None) -> Iterator[Message]:

@@ -67,10 +67,12 @@ def ask_about_groups(office: Office, members: Sequence[Member]) -> Iterator[Ques
             text = join_messages(" ", text, common)
         finding = Finding("group_without_fee", Level.CONFIRM, text)
         yield Question(f"group:{name}", finding, first_day=first_days[name])
+    # A group that its last member has left is no typing mistake.
+    used = {name for member in members if not member.is_own for _, name in member.group_steps}
     for key, fee in fees.items() if members else ():
         last_day = max(fee.amount)
         has_ended = last_day < unbilled and (fee.per == "once" or not fee.amount[last_day])
-        if fee.group and fee.group not in first_days and not has_ended:
+        if fee.group and fee.group not in used and not has_ended:
             text = Message(
                 "Nobody pays the fee “{fee}”, because no member has the fee group “{group}”.",
                 fee=fee.text,
