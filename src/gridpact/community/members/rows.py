@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 from gridpact.community.member_types import Holding, State, drop_zero_decimals, key_of
 from gridpact.community.members import cells
 from gridpact.community.members.columns import plain_name
-from gridpact.core.errors import shown
+from gridpact.core.errors import Problem, shown
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.fixed_point import ONE
@@ -31,6 +31,8 @@ STATES: dict[State, str] = {
     "left": "ausgetreten, left, inaktiv, inactive, revoked, archived",
 }
 """Words for the states of a metering point, including those of eegfaktura."""
+VALUE_GUESSED = "value_guessed"
+"""The code of a table's warning about a guess on which amounts depend."""
 _TEMPLATE_MARK = "[###"
 """Prefix of the instructions in eegfaktura's import template."""
 _TOTALS = {"summe", "gesamt", "total"}
@@ -108,7 +110,9 @@ def restore_integers(
                 row.cells[key] = text
 
 
-def mark_percentages(rows: Sequence[Row], key: str, *, is_text: bool) -> Iterator[Message]:
+def mark_percentages(
+    rows: Sequence[Row], key: str, *, is_text: bool
+) -> Iterator[Message | Problem]:
     """Append "%" to the bare numbers of a column in percent, and warn about doubtful ones.
 
     A workbook stores a cell that shows 100 % as 1, so one cell cannot tell whether 1 means 1 % or
@@ -123,12 +127,14 @@ def mark_percentages(rows: Sequence[Row], key: str, *, is_text: bool) -> Iterato
     doubtful = [row for row, number in zip(bare, numbers, strict=True) if 0 < number <= ONE]
     if max(numbers) > ONE or (is_text and is_named_percent):
         if doubtful:
-            yield Message(
+            text = Message(
                 "Column {column} is read as percentages, so {value} in row {row} means {value} %.",
                 column=column,
                 value=doubtful[0].text(key),
                 row=str(doubtful[0].line),
             )
+            # In a large community, shares of 1 % are ordinary, unlike such a participation factor.
+            yield Problem("", text, VALUE_GUESSED) if key == "percent" else text
         for row in bare:
             row.cells[key] += " %"
     elif set(numbers) - {0} == {ONE} and (

@@ -30,6 +30,7 @@ from gridpact.community.members.fee_groups import parse_groups
 from gridpact.community.members.payment_methods import is_direct_debit
 from gridpact.community.members.row_groups import ADDRESS, find_row, group_rows
 from gridpact.community.members.rows import (
+    VALUE_GUESSED,
     Row,
     mark_percentages,
     read_holdings,
@@ -76,13 +77,13 @@ class MemberTable(NamedTuple):
     """Language of most column names."""
     unused: list[str]
     """Names of the columns that are not read."""
-    warnings: list[Message]
+    warnings: list[Message | Problem]
     """Skipped rows, and cells that could have been meant differently."""
     mapping: ColumnMapping
     questions: list[ColumnQuestion]
     marks_own: bool = False
     """Whether a column says which rows are the community's own."""
-    member_warnings: Sequence[Sequence[Message]] = ()
+    member_warnings: Sequence[Sequence[Message | Problem]] = ()
     """For each entry, the part of `warnings` that is about its details."""
 
     @property
@@ -133,7 +134,8 @@ def read_members(
         )
         raise InputError([Problem(path.name, message)])
     problem_log = ProblemLog(path.name, table.row_term)
-    rows, skipped, warnings = [], [], []
+    rows, skipped = [], []
+    warnings: list[Message | Problem] = []
     for line, *raw in filled_rows(table, list(columns.values()), problem_log).iter_rows():
         texts = list(map(cells.clean_text, raw))
         if table.row_term == "line":
@@ -268,7 +270,7 @@ class MemberReader:
     """Reads a member's address, bank and tax details from any of its rows in the member table."""
 
     def __init__(
-        self, country: str, profile: TaxProfile, has_vat_id: bool, warnings: list[Message]
+        self, country: str, profile: TaxProfile, has_vat_id: bool, warnings: list[Message | Problem]
     ) -> None:
         self._country, self._has_vat_id, self._warnings = country, has_vat_id, warnings
         self._profile = profile
@@ -382,12 +384,11 @@ class MemberReader:
                 )
             )
             return status
-        self._warnings.append(
-            Message(
-                "{name} is a business or has a VAT id, but has no VAT status, so its credit notes "
-                "are those of a private person. Enter the status in a column 'USt-Status' or "
-                "'VAT status'.",
-                name=party.name,
-            )
+        text = Message(
+            "{name} is a business or has a VAT id, but has no VAT status, so its credit notes "
+            "are those of a private person. Enter the status in a column 'USt-Status' or "
+            "'VAT status'.",
+            name=party.name,
         )
+        self._warnings.append(Problem("", text, VALUE_GUESSED))
         return DEFAULT_STATUS

@@ -151,7 +151,7 @@ class Contracts(Sharing):
         texts = self.describe_unbilled_energy(read_people(office.folder), days)
         yield from list_findings("energy_without_contract", Level.CONFIRM, texts)
         unread = describe_placeholders(office, self._read_members(), days)
-        yield from list_findings("contract_without_readings", Level.WARNING, unread)
+        yield from list_findings("contract_without_readings", Level.CONFIRM, unread)
 
     def require_movable(self) -> None:
         text = (

@@ -42,7 +42,7 @@ from gridpact.ledger.rules.terms_changes import build_default_timetable, list_te
 from gridpact.operations.local_clock import is_clock_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Container, Iterator, Mapping
 
     from gridpact.community.findings import Finding
     from gridpact.ledger.rules.genesis import Market
@@ -185,10 +185,10 @@ def _list_prices(terms: MarketTerms) -> Iterator[tuple[str, str, int]]:
             yield format_times(window), key, price_micro
 
 
-def warn_of_low_prices(terms: MarketTerms) -> Iterator[str]:
+def warn_of_low_prices(terms: MarketTerms, keys: Container[str] = PRICE_FIELDS) -> Iterator[str]:
     """Name the prices below one cent, which were probably meant as euros or dollars."""
     for times, key, price_micro in _list_prices(terms):
-        if 0 < price_micro < MICRO_PER_CENT:
+        if key in keys and 0 < price_micro < MICRO_PER_CENT:
             price = f"{times} {key}={cents_text(price_micro)}".lstrip()
             yield (
                 f"{price} is less than one cent per kWh; for "

@@ -89,7 +89,7 @@ def require_confirmed(office: Office, period: str, days: Sequence[PendingDay]) -
 
 
 def check_billed_days(office: Office) -> list[Finding]:
-    """Warn of billed days whose readings the witness has contradicted since."""
+    """Ask about billed days whose readings the witness has contradicted since."""
     if not office.witness:
         return []
     disputed = {day for _, day in _list_objections(office)}
@@ -100,7 +100,7 @@ def check_billed_days(office: Office) -> list[Finding]:
     ]
     note = Message("These readings are billed already, so new ones go on the next invoices.")
     texts = (join_messages(" ", text, note) for text in describe_causes(office, days))
-    return list_findings("billed_readings_differ", Level.WARNING, texts)
+    return list_findings("billed_readings_differ", Level.CONFIRM, texts)
 
 
 def check_released_days(office: Office, period: str) -> list[Finding]:

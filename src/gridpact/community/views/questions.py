@@ -101,6 +101,7 @@ def check_questions(office: Office, period: str) -> list[Finding]:
         *ask_about_fees(office),
         *ask_about_grid_prices(office),
         *ask_about_price_changes(office),
+        *ask_about_fuels(office, people),
         *ask_about_differences(office, find_differences(office, people)),
         *ask_about_totals(office, people),
     )

@@ -8,6 +8,7 @@ import pytest
 from tests.support import contract_market, trading_community
 from tests.support.clock import move_clock
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, join, new_office, take
+from tests.support.questions import apply_after_stop
 
 from gridpact import Community
 from gridpact.community.actions.billing.documents import ClosePeriod
@@ -63,10 +64,14 @@ def edit_by_hand(office, **values):
     return Office.open(office.folder)
 
 
-def save_day(office, day):
+def build_saving(office, day):
     stored = read_settings_text(office.folder)
     new = stored._replace(text=edit_settings(stored.text, {("first_billed_day",): day}))
-    return Community(office.folder).apply(SaveSettings(new))
+    return SaveSettings(new)
+
+
+def save_day(office, day):
+    return Community(office.folder).apply(build_saving(office, day))
 
 
 def list_offered(office):
@@ -135,8 +140,8 @@ def test_earlier_days_end_and_the_day_moves_only_before_invoices(tmp_path):
         assert read_settings_text(office.folder) == stored
     update_ledger_balances(office, key)
     assert read_balance_cents(office, "m1") == -1200
-    findings = save_day(office, date(2026, 10, 1)).findings
-    assert [finding.code for finding in findings] == ["earlier_periods_offered"]
+    earlier = build_saving(office, date(2026, 10, 1))
+    apply_after_stop(office.folder, earlier, "earlier_periods_offered")
     assert list_offered(office) == ["2026-12", "2026-11", "2026-10"]
     update_ledger_balances(office := Office.open(office.folder), key)
     assert read_balance_cents(office, "m1") == -1260

@@ -6,6 +6,7 @@ import pytest
 from tests.support.clock import move_clock
 from tests.support.community_folder import take
 from tests.support.contract_market import new_market, sign_contract
+from tests.support.questions import apply_after_stop
 from tests.support.seller_invoices import FIRST_DAY, LAST_DAYS, PERIOD, TABLE, write_readings
 
 from gridpact import Community
@@ -53,8 +54,7 @@ def test_its_energy_is_billed_when_the_readings_arrive(tmp_path, monkeypatch, co
     with pytest.raises(InputError):
         community.plan(ClosePeriod(PERIOD))
     community.apply(fill(path))
-    findings = community.apply(ClosePeriod(PERIOD)).findings
-    assert "contract_without_readings" in [finding.code for finding in findings]
+    apply_after_stop(office.folder, ClosePeriod(PERIOD), "contract_without_readings")
     assert list_totals(office.folder) == [bens]
 
     community.apply(ImportReadings([write_readings(office, FIRST_DAY, 2)]))

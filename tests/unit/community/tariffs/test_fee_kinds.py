@@ -196,6 +196,11 @@ def test_groups_and_fees_that_do_not_match_are_asked_about(tmp_path):
     assert list_ids(office) == ["group:Ful", "fee-group:full"]
     join(office, write_table("Full"))
     assert list_ids(office) == []
+    fields = format_member(read_people(office.folder)[0].member, Site())
+    month(office)
+    close_period(office, "2026-11")
+    apply(office, EditMember(fields | {"group": "", "group_from": str(DECEMBER)}, "m1"))
+    assert list_ids(Office.open(office.folder)) == []
 
 
 def test_a_fee_is_moved_outside_vat_by_a_correction(tmp_path):

@@ -13,7 +13,9 @@ from tests.support.billed_devices import (
     measure,
     read_billed_hours,
 )
+from tests.support.clock import move_clock
 from tests.support.front_ends import open_front_end
+from tests.support.questions import apply_after_stop
 from tests.support.trading_community import day, run
 from tests.support.trading_invoices import (
     JANUARY,
@@ -27,6 +29,7 @@ from tests.support.trading_invoices import (
 from tests.support.witnessed_office import WITNESS, found_witnessed
 from tests.unit.apps.cli.small_run import call
 
+from gridpact import Community
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.billing.market_notes import note_replaced_days
@@ -212,3 +215,16 @@ def test_estimated_hours_are_counted_until_a_file_replaces_them(folder):
     assert list(count_hours().items()) == [("m3", 23), ("m1", 4)]
     run("community", "import", folder, write_day(folder.parent, 31))
     assert count_hours() == {}
+
+
+@pytest.mark.parametrize(("hours", "stops"), [(13, False), (12, True)])
+def test_a_device_that_was_silent_for_a_day_in_all_stops_the_documents(tmp_path, hours, stops):
+    folder = start(tmp_path, "auction", *DEVICES)
+    measure_two_days(folder, TRUE | {"m1": TRUE["m1"][:hours]})
+    catch_up(folder, 33)
+    move_clock(JANUARY)
+    if stops:
+        apply_after_stop(folder, ClosePeriod("2026-11"), "estimated_values")
+    else:
+        Community(folder).apply(ClosePeriod("2026-11"))
+    assert list_documents(folder, "m1")

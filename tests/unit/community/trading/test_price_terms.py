@@ -6,14 +6,19 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from msgspec.structs import replace
+from tests.support.clock import move_clock
 from tests.support.community_folder import ADA, BEN, SUN, new_office
 from tests.support.consortium import approve_by_partners, found_consortium
+from tests.support.questions import apply_after_stop
 from tests.support.trading_community import FIRST, day, found, init, run
+from tests.support.trading_invoices import JANUARY, catch_up, start, write_day
 from tests.support.web_forms import read_errors, submit
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, words_of
 
+from gridpact import Community
 from gridpact.community.actions import founding
+from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.founding import Founding
 from gridpact.community.actions.succession.plan import Destination, plan_successor
 from gridpact.community.actions.trading.terms import ChangeTerms
@@ -171,3 +176,20 @@ def test_a_community_that_starts_to_trade_binds_own_prices_if_its_rules_allow_it
     choices = Founding(mechanism="auction", first_day=date(2099, 1, 1))
     genesis, _ = plan_successor(office, Destination(choices), tmp_path)
     assert genesis.terms[0].binds_own_prices == binds
+
+
+def test_a_new_price_of_energy_below_one_cent_stops_unlike_such_a_fee(tmp_path):
+    folder = found(tmp_path, "auction", "--term", "feed_in=0", "--term", "network_fee=0").folder
+    apply_after_stop(folder, ChangeTerms({"feed_in": "0.08"}, day(2)), "low_price")
+    Community(folder).apply(ChangeTerms({"network_fee": "0.8"}, day(3)))
+    assert read_terms(folder, "feed_in") == ["0", "0.08", "0.08"]
+
+
+def test_a_market_that_was_founded_with_prices_in_euros_stops_its_documents(tmp_path):
+    prices = ("retail=0.32", "feed_in=0.08", "network_fee=0")
+    folder = start(tmp_path, "auction", *(f"--term={price}" for price in prices))
+    catch_up(folder, 31)
+    run("community", "import", folder, *(write_day(tmp_path, number) for number in (29, 30)))
+    catch_up(folder, 33)
+    move_clock(JANUARY)
+    apply_after_stop(folder, ClosePeriod("2026-11"), "low_price")

@@ -10,6 +10,7 @@ import pytest
 from tests.support.community_folder import ADA, SUN, day_file, new_office, take
 from tests.support.consortium import share_one_ledger
 from tests.support.node_runs import count_verdicts
+from tests.support.questions import apply_after_stop
 from tests.support.trading_community import day, run
 from tests.support.trading_invoices import TABLE, close_december, list_documents, write_day
 from tests.support.witnessed_office import WITNESS, Witnessed, found_witnessed
@@ -210,3 +211,11 @@ def test_close_warns_of_a_difference_on_a_billed_day(invoiced):
     assert {code for code in list_codes() if code.endswith("_differ")} == {
         "released_readings_differ"
     }
+
+
+def test_such_a_difference_stops_the_documents(invoiced):
+    invoiced.confirm(29, differing={"m1": Reason.DIFFERENT})
+    import_day(invoiced, 31)
+    invoiced.confirm(31)
+    invoiced.catch_up(62)
+    apply_after_stop(invoiced.office, ClosePeriod("2026-12"), "billed_readings_differ")

@@ -24,7 +24,6 @@ from tests.support.trading_community import run
 
 from gridpact import Community
 from gridpact.community.actions.payments.bank import CreateBankFiles
-from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.readings.meter_files import ImportReadings
@@ -185,15 +184,6 @@ def test_a_grid_price_for_some_hours_is_a_question(office, key, common, night, i
     if is_asked:
         Community(office.folder).apply(LeaveAsItIs(f"hours:{key}"))
     assert list_ids(office) == check_questions(office, "2026-11") == []
-
-
-def test_an_opening_balance_after_an_invoice_warns_when_it_changes(tmp_path):
-    office, day = copy_office(build_office, tmp_path), date(2026, 6, 1)
-    assert list_warnings(office, SetOpeningBalances("Ada Moser;1", day)) == []
-    close_month(Office.open(office.folder), 6)
-    both = SetOpeningBalances("Ada Moser;1\nBen Kern;2", day)
-    assert list_warnings(office, both) == ["opening_after_invoice"]
-    assert list_warnings(office, both) == []
 
 
 def test_the_share_of_a_late_successor_waits_for_the_first_invoice(tmp_path):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
+from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.billing.accepted_timeline import (
@@ -51,12 +52,14 @@ from gridpact.community.payments.approvals import check_limit, has_limit
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.blocked_debits import DebitForecast
 from gridpact.community.trading.market_days import project_billing
+from gridpact.community.trading.terms import warn_of_low_prices
 from gridpact.community.trading.unconfirmed_days import check_billed_days, check_released_days
 from gridpact.community.views.backups.office_copy import check_copied, read_status, require_copied
 from gridpact.community.views.billing.checks import check_drafts
 from gridpact.community.views.questions import apply_answers, check_questions
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
+from gridpact.energy.tables.calendar import days_between
 from gridpact.node.client.submission import runs_by_itself
 
 if TYPE_CHECKING:
@@ -143,6 +146,11 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         yield from mode.check_documents(self.period, documents)
         yield from check_taxes(documents, settings)
         yield from check_facts(office, self.period)
+        # No action's plan sees the terms with which a market is founded.
+        days = filterfalse(settings.has_own_prices, days_between(*settings.days_of(self.period)))
+        terms = (office.terms.on(day.isoformat()) for day in days)
+        low = dict.fromkeys(text for item in terms for text in warn_of_low_prices(item, ["retail"]))
+        yield from list_findings("low_price", Level.CONFIRM, low)
         day_before = settings.days_of(self.period)[0] - timedelta(1)
         earlier = settings.period(day_before)
         is_settled = settings.bills_day(day_before) and settled_day(office, day_before) is not None

@@ -42,6 +42,8 @@ from gridpact.community.members.fields import (
 )
 from gridpact.community.members.keys import key_changes
 from gridpact.community.members.mandates import read_debited_mandates, reuses_reference
+from gridpact.community.members.payee_checks import check_new_accounts, check_new_names
+from gridpact.community.members.rows import VALUE_GUESSED
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.backups.office_copy import list_unerased_folders
 from gridpact.community.views.corrections.questions import list_timeline_questions
@@ -307,33 +309,31 @@ def _check_table(office: Office, update: Update) -> list[Finding]:
 def _check_update(office: Office, update: Update) -> list[Finding]:
     stored = {person.id: person.member for person in read_people(office.folder)}
     pairs = [(stored[item.id], item.member) for item in update.people if item.id in stored]
-    findings = []
-    if any(old.name != new.name for old, new in pairs):
-        text = Message(
-            "A renamed member keeps their account, invoices and mandate. If somebody else has "
-            "moved in, end the membership and add a new member instead."
-        )
-        findings.append(Finding("member_renamed", Level.WARNING, text))
-    if any(old.party.iban != new.party.iban for old, new in pairs):
-        text = Message(
-            "A bank account changes, which affects all further direct debits and payouts. Make "
-            "sure that the request came from the member."
-        )
-        findings.append(Finding("bank_account_changed", Level.WARNING, text))
     shared = ask_about_shared_ibans(office, update.people, read_people(office.folder))
     return [
-        *findings,
+        *check_new_names(pairs),
+        *check_new_accounts(pairs),
         # Only `answer` settles the question, so a prompt here would ask it twice.
         *(replace(item.finding, level=Level.WARNING) for item in select_open(office, shared)),
         *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
         *(Finding("column_doubtful", Level.CONFIRM, item.message) for item in update.questions),
         *update.findings,
         *list_findings("member_incomplete", Level.WARNING, update.obstacles),
-        *list_findings("member_remark", Level.WARNING, update.remarks),
+        *_list_remarks(update),
         *list_findings("member_remark", Level.NOTE, update.notes),
         *list_findings("correction", Level.NOTE, (item.describe() for item in update.changes)),
         *note_further_corrections(office, update.tasks),
     ]
+
+
+def _list_remarks(update: Update) -> Iterator[Finding]:
+    """Ask about the values that were guessed, unless the members have them already."""
+    for remark in update.remarks:
+        is_guess = isinstance(remark, Problem) and remark.code == VALUE_GUESSED
+        if is_guess and (update.joined or update.changed):
+            yield from list_findings(VALUE_GUESSED, Level.CONFIRM, [remark])
+        else:
+            yield from list_findings("member_remark", Level.WARNING, [remark])
 
 
 def _check_mandates(office: Office, update: Update) -> Iterator[Problem]:

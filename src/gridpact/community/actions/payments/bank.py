@@ -136,7 +136,7 @@ class BookPayments(Action[Draft, Report]):
             count=len(report.unmatched),
         )
         summary = summary if report.unmatched else Message("Bank statement imported.")
-        # No finding of the plan, so that `--strict` accepts statements in any order.
+        # Statements may come in any order, so only `close` and the bank files ask about a gap.
         return ActionOutcome(report, summary, [*findings, *check_statements(session.office, known)])
 
 
@@ -333,7 +333,6 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         findings = [
             *list_left_out(files.left_out),
             *check_payment_questions(office, files.batches),
-            *check_restored_accounts(office),
             *check_unmatched_entries(office),
             *check_batches(office, files.batches, today),
         ]
@@ -384,7 +383,8 @@ def check_payment_questions(office: Office, batches: Sequence[Batch]) -> list[Fi
         *ask_about_shared_ibans(office, holders),
         *ask_about_transfers(office, {item.reference for item in items}),
     )
-    return [question.finding for question in select_open(office, questions)]
+    findings = [question.finding for question in select_open(office, questions)]
+    return [*findings, *check_restored_accounts(office)]
 
 
 def check_unmatched_entries(office: Office) -> list[Finding]:

@@ -112,7 +112,7 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
         return {key: item.cents for key, item in read_opening_balances(office.folder).items()}
 
     def _check(self, office: Office, changes: list[OpeningBalance]) -> Iterator[Finding]:
-        first = {member: item.number for _, member, item in reversed(payable_documents(office))}
+        first = {member: item for _, member, item in reversed(payable_documents(office))}
         for change in changes:
             require_bookable(office, make_opening_reference(change.member), change.name)
             if change.cents and change.member in first:
@@ -120,9 +120,11 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
                     "{name} has documents already, from {number} on. The opening balance is added "
                     "to them, so it must contain only what was open before.",
                     name=change.name,
-                    number=first[change.member],
+                    number=first[change.member].number,
                 )
-                yield Finding("opening_after_invoice", Level.WARNING, text)
+                # A balance from before the first document cannot include its amount.
+                level = Level.NOTE if self.day < first[change.member].issued else Level.CONFIRM
+                yield Finding("opening_after_invoice", level, text)
 
     def _post(self, db: Connection, member: str, change_cents: int) -> None:
         post_opening_balance(db, member, change_cents, self.day)

@@ -47,14 +47,23 @@ class SaveSettings(Action[list[str], int]):
 
     def plan(self, office: Office, today: date) -> Plan[list[str]]:
         """Check the settings, and list the keys that change."""
-        check_settings(office, self.settings)
+        before = office.settings.first_billed_day
+        after = check_settings(office, self.settings).settings.first_billed_day
+        findings = []
+        if before and (after or date.min) < before:
+            text = Message(
+                "Periods before {day} will be offered for billing. Continue only if the other "
+                "program has not billed them.",
+                day=before,
+            )
+            findings.append(Finding("earlier_periods_offered", Level.CONFIRM, text))
         texts = read_settings_text(office.folder).text, self.settings.text
         old, new = (_flatten(msgspec.toml.decode(text)) for text in texts)
-        return Plan([key for key in old | new if old.get(key) != new.get(key)])
+        return Plan([key for key in old | new if old.get(key) != new.get(key)], findings)
 
     def apply(self, session: Session, preview: list[str]) -> ActionOutcome[int]:
         """Store the settings, and settle the unbilled days that get another price."""
-        office, before = session.office, session.office.settings.first_billed_day
+        office = session.office
         days = save_settings(office, self.settings, session.key, session.progress)
         keys = list(preview)
         for table, password in (("mail", self.mail_password), ("mailbox", self.mailbox_password)):
@@ -77,13 +86,6 @@ class SaveSettings(Action[list[str], int]):
         if any(key.startswith(("prices.", "time_of_day.", "tariffs.", "fees.")) for key in keys):
             questions = select_open(office, ask_about_price_changes(office))
             findings += [question.finding for question in questions]
-        if before and (office.settings.first_billed_day or date.min) < before:
-            text = Message(
-                "Periods before {day} are now offered for billing. Bill only those that the other "
-                "program has not billed.",
-                day=before,
-            )
-            findings.append(Finding("earlier_periods_offered", Level.WARNING, text))
         return ActionOutcome(days, summary if keys else Message("Nothing has changed."), findings)
 
 

@@ -33,7 +33,10 @@ from gridpact.community.readings.quality import describe_market_estimates, find_
 from gridpact.community.views.corrections.debits import check_corrected_debits
 from gridpact.community.views.members.change_requests import check_pending_requests
 from gridpact.community.views.readings.completeness import assess_days
-from gridpact.community.views.readings.devices.gaps import describe_device_gaps
+from gridpact.community.views.readings.devices.gaps import (
+    count_estimated_hours,
+    describe_device_gaps,
+)
 from gridpact.core.text.translation import DayRange, Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT, floor_divide
 from gridpact.energy.tables.calendar import days_between
@@ -54,10 +57,12 @@ PROSUMER_FACTOR = 4
 remainders of load and generation, and swing more with the seasons than either."""
 MARGIN_CENTS = 2_000
 """The least difference that is worth a warning, since small amounts vary much with the weather."""
+SILENT_HOURS = 24
+"""The hours without a device's readings in a period that raise a question; fewer are ordinary."""
 NAMED_MAX = 10
 """The number of unusual amounts that are named; the others are counted."""
 _ON_DOCUMENTS = {"estimated_values", "marked_values"}
-"""Warnings that `close` has given and the documents state, so that paying does not repeat them."""
+"""Findings that `close` has given and the documents state, so that paying does not repeat them."""
 _read_totals, _read_periods = cache_query(select_totals), cache_query(select_reference_periods)
 
 
@@ -181,7 +186,7 @@ def check_statements(office: Office, known: Iterable[Discrepancy] = ()) -> list[
                 closing=closing,
                 booked=booked,
             )
-            findings.append(Finding("balance_differs", Level.WARNING, text))
+            findings.append(Finding("balance_differs", Level.CONFIRM, text))
     return findings
 
 
@@ -256,8 +261,9 @@ def _check_readings(
         count=len(meters),
         period=span,
     )
-    gaps = describe_device_gaps(office, coverage)
-    yield Finding("estimated_values", Level.WARNING, join_messages(" ", text, *gaps))
+    hours = count_estimated_hours(office, coverage)
+    level = Level.CONFIRM if max(hours.values(), default=0) >= SILENT_HOURS else Level.WARNING
+    yield Finding("estimated_values", level, join_messages(" ", text, *describe_device_gaps(hours)))
     ids = {meter.member for meter in meters}
     marks = find_marks(office, [person for person in people if person.id in ids], days)
     yield from list_findings("marked_values", Level.WARNING, marks.describe())

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 BANK_CODES = (
     "statement_gap",
+    "balance_differs",
     "statement_needed",
     "statement_held",
     "restored",

@@ -53,11 +53,11 @@ def check_pending_corrections(facts: BillingFacts, row: ManualRow) -> list[Findi
     if amounts_nano := list(_iterate_pending_nano(facts, row)):
         text = Message(
             "{name} has a pending correction of {amount} before VAT, and this row is billed in "
-            "addition. Withdraw the row if it corrects the same mistake.",
+            "addition. Add it only if it corrects another mistake.",
             amount=Money(round_to_cents([sum(amounts_nano)])[0] * NANO_PER_CENT, currency),
             name=name,
         )
-        return [Finding("correction_pending", Level.WARNING, text)]
+        return [Finding("correction_pending", Level.CONFIRM, text)]
     return []
 
 

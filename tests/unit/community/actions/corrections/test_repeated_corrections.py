@@ -24,7 +24,7 @@ from gridpact.core.errors import InputError
 NOVEMBER = "2026-11"
 DAYS = date(2026, 11, 29), date(2026, 11, 30)
 REPLACED = [("correction_replaced", "note")]
-ADDED = [("correction_pending", "warning")]
+ADDED = [("correction_pending", "confirm")]
 VAT_ON_BOTH_DAYS = '{2026-01-01 = "standard"}'
 VAT_ON_SECOND_DAY = '{2026-01-01 = "small_business", 2026-11-30 = "standard"}'
 HEAD = "Name;Zählpunkt;Richtung;von;bis;Straße;PLZ;Ort;UID;USt-Status\n"
@@ -65,7 +65,9 @@ def correct(folder, cents, price="shared", **vat):
 
 
 def add(folder, cents, text="Price", member="Ada", period=NOVEMBER, **options):
-    receipt = Community(folder).apply(AddManualRow(member, cents, text, period, **options))
+    """Add a row even if it is billed in addition, and return the findings that say so."""
+    row = AddManualRow(member, cents, text, period, **options)
+    receipt = Community(folder).apply(row, accept=["correction_pending"])
     return [(finding.code, finding.level) for finding in receipt.findings]
 
 
@@ -127,7 +129,7 @@ def test_each_day_keeps_its_vat(open_folder, vat, vat_cents):
     end_days_until(open_folder, DAYS[1])
     correct(open_folder, 10, vat=vat)
     untaxed = Community(open_folder).plan(
-        AddManualRow("Ada", -32, "Price", NOVEMBER, has_vat=False)
+        AddManualRow("Ada", -32, "Price", NOVEMBER, has_vat=False), accept=["correction_pending"]
     )
     assert [(finding.code, finding.level) for finding in untaxed.findings] == ADDED
     assert add(open_folder, -32) == REPLACED

@@ -1,10 +1,13 @@
 """The checks before `close` and `pay`, through the actions and pages that run them."""
 
 import shutil
+from dataclasses import replace
 from datetime import date
 
+import msgspec
 import pytest
 from tests.support.clock import move_clock
+from tests.support.questions import apply_after_stop
 from tests.support.sepa_office import NEW_IBAN, build_office, close_month, configure, edit_members
 from tests.support.trading_community import run
 from tests.unit.apps.web.office_client import clicking
@@ -14,10 +17,11 @@ from gridpact.community.actions.payments.bank import CreateBankFiles
 from gridpact.community.actions.payments.bookings import book, draft_booking
 from gridpact.community.actions.payments.reminders import Remind, identify_reminder
 from gridpact.community.database.versions import read_version
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
-from gridpact.community.payments.balances import entries_of
+from gridpact.community.payments.balances import batches_of, entries_of
 from gridpact.community.payments.imports import undo_import
-from gridpact.community.views.billing.checks import check_statements
+from gridpact.community.views.billing.checks import _find_exceeded, check_statements
 from gridpact.node.signer.keyfile import unlock
 
 TODAY, OWN = date(2026, 8, 3), "AT611904300234573201"
@@ -174,6 +178,34 @@ def test_an_amount_far_below_the_earlier_ones_is_named(tmp_path):
     assert "unusual_total" not in list_codes(ClosePeriod("2026-07").plan(office, TODAY).findings)
     office = configure(office, fee_per_month=1)
     assert "unusual_total" in list_codes(ClosePeriod("2026-07").plan(office, TODAY).findings)
+
+
+@pytest.mark.parametrize(
+    ("directions", "cents", "is_unusual"),
+    [
+        ((True, False), 35_000, True),
+        ((False, True), 35_000, True),
+        ((True, True), 35_000, False),
+        ((True, True), 45_000, True),
+        ((True, False), 500, True),
+        ((False, True), 500, False),
+        ((True, True), 500, False),
+    ],
+)
+def test_the_amounts_of_a_member_with_a_plant_may_follow_the_seasons(
+    office, directions, cents, is_unusual
+):
+    person = read_people(office.folder)[0]
+    holding = replace(person.member.holdings[0], takes=directions[0], gives=directions[1])
+    person = msgspec.structs.replace(person, member=replace(person.member, holdings=(holding,)))
+    assert (_find_exceeded(person, cents, [10_000]) is not None) == is_unusual
+
+
+def test_books_that_differ_from_the_banks_balance_stop_the_bank_files(office):
+    load_mt940(office)
+    load_table(office, "15.06.2026;Gift;99,00")
+    apply_after_stop(office.folder, CreateBankFiles(), "balance_differs")
+    assert batches_of(office)
 
 
 def load_mt940(office):

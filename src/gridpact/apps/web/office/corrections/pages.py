@@ -10,6 +10,7 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.framework.actions import finish, perform, start
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
@@ -26,6 +27,7 @@ from gridpact.community.actions.corrections.manual_rows import AddManualRow, Wit
 from gridpact.community.actions.corrections.past_periods import CorrectPeriod
 from gridpact.community.actions.corrections.timeline import SetFirstDay
 from gridpact.community.facts.differences import find_differences
+from gridpact.community.findings import Level
 from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.corrections.pending import list_differences, list_waiting_rows
@@ -153,6 +155,8 @@ def add_row(request: WebRequest) -> Response[Any]:
     )
     if form.is_valid:
         try:
+            if question := ask_about_warnings(request, action, CORRECTIONS):
+                return question
             context = get_context(request)
             findings = action.plan(context.community.read().office, context.today).findings
             outcome = perform(request, action)
@@ -160,7 +164,8 @@ def add_row(request: WebRequest) -> Response[Any]:
             fields = {name: name for name in ("member", "amount", "text")}
             form.add_problems(error, fields | {"period": "row_period"})
         else:
-            result = JobResult(outcome.summary, findings=findings)
+            notes = [finding for finding in findings if finding.level is Level.NOTE]
+            result = JobResult(outcome.summary, findings=notes)
             return finish(request, action.title, CORRECTIONS, result)
     return _render_page(request, row=form)
 

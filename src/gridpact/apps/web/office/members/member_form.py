@@ -118,7 +118,8 @@ def submit_form(request: WebRequest, use: MemberForm, form: Form) -> Response[An
     if not form.is_valid:
         return render_form(request, use, form)
     preview = build_preview(snapshot.office, plan.preview.update)
-    if preview.needs_confirmation and step != "confirm":
+    needs_confirmation = preview.needs_confirmation or bool(plan.questions)
+    if needs_confirmation and step != "confirm":
         hidden = fields | {"version": form.values.get("version", "")}
         return render(
             request,
@@ -129,7 +130,7 @@ def submit_form(request: WebRequest, use: MemberForm, form: Form) -> Response[An
             fields=hidden,
         )
     present = lead_to_question(request, use.present)
-    if preview.needs_confirmation:
+    if needs_confirmation:
         return start(request, action, use.back, present=present)
     if preview.is_empty:
         return redirect(request, use.back, Message("Nothing has changed."))

@@ -79,7 +79,10 @@ def assign_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
 def decide_entries(request: WebRequest) -> Response[Any]:
     """Apply the form of earlier releases, which has a field with a target for each entry."""
     decisions = _sort_decisions({name: v for name, v in get_form(request).values.items() if v})
-    count = len(perform(request, BookPayments(**decisions)).result.changes)
+    action = BookPayments(**decisions)
+    if question := ask_about_warnings(request, action, UNMATCHED):
+        return question
+    count = len(perform(request, action).result.changes)
     message = Message("{count} entry was matched.", "{count} entries were matched.", count=count)
     return redirect(request, UNMATCHED, message)
 

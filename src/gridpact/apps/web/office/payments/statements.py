@@ -119,7 +119,7 @@ def book_or_preview(request: WebRequest, upload: str, next_path: str) -> Respons
         report = plan.preview.preview()
         # A statement that pays no invoice may be that of another account.
         is_own = any(entry.payment.parts for _, entry in report.changes)
-        has_warning = any(item.level is Level.WARNING for item in plan.preview.findings)
+        has_warning = any(item.level is not Level.NOTE for item in plan.preview.findings)
         if is_own and not (has_warning or any(item.skipped for item in report.statements)):
             return _start_booking(request, upload, action, plan.digest, next_path)
     return redirect(request, f"{STATEMENTS}/{upload}")

@@ -11,6 +11,7 @@ from litestar import Response
 
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.framework.rendering import render
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
@@ -149,4 +150,6 @@ def begin_saving(
         return JobResult(repriced if days else SAVED, findings=outcome.findings)
 
     action = SaveSettings(new, mail_password, mailbox_password)
+    if question := ask_about_warnings(request, action, back):
+        return question
     return start(request, action, back, present=lead_to_question(request, present))

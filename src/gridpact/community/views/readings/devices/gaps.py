@@ -13,7 +13,7 @@ from gridpact.ledger.days.trading import TradedDay, traded_key
 from gridpact.ledger.days.types import energy_key
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping
 
     from gridpact.community.office import Office
     from gridpact.community.views.readings.completeness import DayCoverage
@@ -39,9 +39,9 @@ def count_estimated_hours(
     }
 
 
-def describe_device_gaps(office: Office, days: Iterable[DayCoverage]) -> list[Message]:
+def describe_device_gaps(hours: Mapping[tuple[str, str], int]) -> list[Message]:
     """Name the members who are billed by such estimates, if there are any."""
-    if not (hours := count_estimated_hours(office, days)):
+    if not hours:
         return []
     text = Message(
         "The devices of {names} did not measure these hours, and a silent device counts as zero "

@@ -1,0 +1,66 @@
+"""Checks of changed names and bank accounts, which decide who pays and who is paid."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from gridpact.community.findings import Finding, Level
+from gridpact.community.member_types import key_of
+from gridpact.core.text.translation import Message, join_messages
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.community.member_types import Member
+
+
+def check_new_names(pairs: Sequence[tuple[Member, Member]]) -> Iterator[Finding]:
+    """Ask about a name that keeps no word of the old one, and warn of any other new name.
+
+    Args:
+        pairs: each member before and after a change.
+    """
+    text = Message(
+        "A renamed member keeps their account, invoices and mandate. If somebody else has "
+        "moved in, end the membership and add a new member instead."
+    )
+    renamed = [(old.name, new.name) for old, new in pairs if old.name != new.name]
+    strangers = [(old, new) for old, new in renamed if not _split(old) & _split(new)]
+    for old, new in strangers:
+        change = Message("{old} gets the name {new}.", old=old, new=new)
+        yield Finding("member_renamed", Level.CONFIRM, join_messages(" ", change, text))
+    if renamed and not strangers:
+        yield Finding("member_renamed", Level.WARNING, text)
+
+
+def check_new_accounts(pairs: Sequence[tuple[Member, Member]]) -> Iterator[Finding]:
+    """Ask about an IBAN that moves to another member, and warn of any other new one.
+
+    IBANs move if somebody sorts or shifts only one column of the member table.
+    """
+    changed = [(old, new) for old, new in pairs if old.party.iban != new.party.iban]
+    holders = {key_of(old.party.iban): old.name for old, _ in changed if old.party.iban}
+    moved = [
+        (new.name, holders[iban])
+        for old, new in changed
+        if (iban := key_of(new.party.iban)) in holders and iban != key_of(old.party.iban)
+    ]
+    for name, holder in moved:
+        text = Message(
+            "{name} gets the IBAN that {holder} has had so far. Check that the table's rows have "
+            "not slipped.",
+            name=name,
+            holder=holder,
+        )
+        yield Finding("bank_account_changed", Level.CONFIRM, text)
+    if changed and not moved:
+        text = Message(
+            "A bank account changes, which affects all further direct debits and payouts. Make "
+            "sure that the request came from the member."
+        )
+        yield Finding("bank_account_changed", Level.WARNING, text)
+
+
+def _split(name: str) -> set[str]:
+    return set(re.findall(r"\w+", name.casefold()))
