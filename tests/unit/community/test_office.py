@@ -87,16 +87,6 @@ def test_the_file_of_a_day_on_which_clocks_change(
     assert sum(energy.points[0].taken_wh) == 1000 * len(hours)
 
 
-def test_a_corrected_file_with_a_gap_is_not_taken_and_says_so(office: Office) -> None:
-    path = day_file(office.folder.parent, FIRST)
-    take(office, path)
-    lines = day_file(office.folder.parent, FIRST, sun=0.5).read_text("utf-8").splitlines()
-    path.write_text("\n".join([*lines[:5], *lines[6:]]), "utf-8")
-    found = import_of(office, [path], {}, estimates=False)
-    assert found.tasks == []
-    assert any("2026-11-01 lacks some readings of Ada Moser, Sun GmbH" in t for t in found.left_out)
-
-
 def test_a_day_is_imported_once_and_corrected_by_what_differs(office: Office) -> None:
     """Eight of Ada's kWh come from Sun; then Sun turns out to have given half a kWh an hour."""
     path = day_file(office.folder.parent, FIRST)

@@ -5,15 +5,19 @@ It derives what an import of those files would have written, and expects exactly
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from itertools import groupby
 from math import gcd
 from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.community.readings.day_merging import (
+    get_registers,
+    keep_final_parts,
+    keep_final_values,
+)
 from gridpact.community.readings.intervals import INTERVALS_MIN, add_up
-from gridpact.community.readings.updates import get_registers, keep_final_values
 from gridpact.energy.metering.types import Flag
 from gridpact.ledger.days.checks import PointDifference, Reason
 from gridpact.ledger.days.types import MarkedPoint
@@ -93,31 +97,59 @@ def _compare(
 def _replay_imports(point: MarkedPoint, values: Sequence[OperatorValues]) -> MarkedPoint | None:
     """Return the readings that the deliveries give for a point's directions, with gaps marked."""
     needed = [side for side, wh in ((False, point.taken_wh), (True, point.given_wh)) if wh]
-    sides: dict[bool, OperatorValues] = {}
+    history: dict[bool, list[OperatorValues]] = defaultdict(list)
     result = None
     for _, delivery in groupby(values, lambda item: item.delivery):
-        earlier = set(sides)
+        earlier = set(history)
         for item in delivery:
             is_turned = item.is_direction_open and item.feeds_in not in needed
-            feeds_in = item.feeds_in != is_turned
-            sides[feeds_in] = _correct(sides[feeds_in], item) if feeds_in in sides else item
+            history[item.feeds_in != is_turned].append(item)
+        sides = {feeds_in: join_deliveries(items) for feeds_in, items in history.items()}
         new = _build_point(point.point, sides, needed)
         # The zeros of a direction that had not arrived yet are no final values.
-        is_correction = result is not None and earlier == set(sides)
-        result = keep_final_values(result, new) if result and new and is_correction else new
+        if result and new and earlier == set(sides):
+            keep_final = keep_final_parts if result.estimated else keep_final_values
+            new = keep_final(result, new)
+        result = new
     return result
 
 
+def join_deliveries(values: Sequence[OperatorValues]) -> OperatorValues:
+    """Return a direction's values after all of its deliveries, which are given oldest first."""
+    by_kind: dict[bool, OperatorValues] = {}
+    for item in values:
+        is_stated = item.shared_wh is not None
+        by_kind[is_stated] = _correct(by_kind[is_stated], item) if is_stated in by_kind else item
+    # A report outranks a meter file, unless only the meter file has the whole day.
+    return by_kind[max(by_kind, key=lambda kind: (not by_kind[kind].gaps.any(), kind))]
+
+
 def _correct(old: OperatorValues, new: OperatorValues) -> OperatorValues:
-    """Return a direction's values after a later delivery."""
-    loses_allocation = old.shared_wh is not None and new.shared_wh is None
-    if not old.gaps.any():
-        return old if loses_allocation or new.gaps.any() else new
-    if len(old.wh) != len(new.wh) or old.shared_wh is not None or new.shared_wh is not None:
+    """Return a direction's values after a later delivery, whose gaps keep the earlier values."""
+    if new.is_message and new.gaps.any() and not old.gaps.any():
+        return old
+    count = gcd(len(old.wh), len(new.wh))
+    old, summed = _add_up(old, count), _add_up(new, count)
+    if not (kept := summed.gaps & ~old.gaps).any():
         return new
-    # Files that do not end at midnight each have a part of the day.
-    wh, flags = np.where(new.gaps, old.wh, new.wh), np.where(new.gaps, old.flags, new.flags)
-    return new._replace(wh=wh, flags=flags)
+    shared_wh = None
+    if old.shared_wh is not None and summed.shared_wh is not None:
+        shared_wh = np.where(kept, old.shared_wh, summed.shared_wh)
+    return new._replace(
+        wh=np.where(kept, old.wh, summed.wh),
+        shared_wh=shared_wh,
+        flags=np.where(kept, old.flags, summed.flags),
+    )
+
+
+def _add_up(values: OperatorValues, count: int) -> OperatorValues:
+    """Return values in `count` intervals, each with the worst flag of its parts."""
+    shared_wh = values.shared_wh
+    return values._replace(
+        wh=values.wh.reshape(count, -1).sum(axis=1),
+        shared_wh=None if shared_wh is None else shared_wh.reshape(count, -1).sum(axis=1),
+        flags=values.flags.reshape(count, -1).max(axis=1),
+    )
 
 
 def _build_point(

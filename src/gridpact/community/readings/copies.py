@@ -98,7 +98,7 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
     if remaining or (folder / REMAINING).exists():
         write_list(folder / REMAINING, remaining)
     _erase_operator_points(folder, points - others)
-    _erase_registers(office, person.member, others)
+    _erase_incomplete_days(office, person.member, others)
     erase_points(folder, points - others)
     erase_logged_points(folder, points - others)
     for path in (folder / "differences").glob("*.csv"):
@@ -208,7 +208,8 @@ def _erase_operator_points(folder: Path, points: set[str]) -> None:
         keep_points(folder, msgspec.structs.replace(report, energy=energy))
 
 
-def _erase_registers(office: Office, member: Member, others: set[str]) -> None:
+def _erase_incomplete_days(office: Office, member: Member, others: set[str]) -> None:
+    from gridpact.community.readings.partial_days import erase_partial_days
     from gridpact.community.readings.register_ends import erase_ends
     from gridpact.community.readings.register_sums import erase_sums
 
@@ -225,6 +226,7 @@ def _erase_registers(office: Office, member: Member, others: set[str]) -> None:
             for holding in member.points
         )
 
+    erase_partial_days(office.folder, is_own)
     erase_sums(office.folder, is_own)
     erase_ends(office.folder, is_own)
 

@@ -130,13 +130,11 @@ def describe_estimated(
 
 
 def describe_incomplete(names: Mapping[date, list[str]]) -> Iterator[Message]:
-    """Describe each span of days that an import skips because of gaps of the same members."""
+    """Describe each span of days for which only a part of the same members' readings is known."""
     for count, days, members in _list_spans(names, ()):
         yield Message(
-            "{days} lacks some readings of {members}: not imported; import this file again, "
-            "together with one that has the rest, or with --estimate to fill gaps",
-            "{days} lack some readings of {members}: not imported; import this file again, "
-            "together with one that has the rest, or with --estimate to fill gaps",
+            "{days} lacks some readings of {members}; the measured part is kept for a later import",
+            "{days} lack some readings of {members}; the measured part is kept for a later import",
             count=count,
             days=days,
             members=members,

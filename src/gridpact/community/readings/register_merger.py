@@ -1,7 +1,7 @@
 """Merging of an import's registers with those of earlier imports, in whatever order they come.
 
-Invariant: between a point's earliest and latest reading, all energy is either measured in the
-ledger or part of exactly one sum. The exception is a gap across which the register falls or leaps.
+Invariant: between a point's earliest and latest reading, all energy is either stored as measured
+or part of exactly one sum. The exception is a gap across which the register falls or leaps.
 """
 
 from __future__ import annotations

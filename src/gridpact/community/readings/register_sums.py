@@ -1,7 +1,7 @@
 """The energy that a cumulative register counted where its readings are missing.
 
-The ledger holds only the energy of intervals, and none of an incomplete day. The sums are therefore
-kept in the community's folder, so that an estimate matches them whenever it is made.
+The ledger holds only the energy of intervals. The sums are therefore kept in the community's
+folder, so that an estimate matches them whenever it is made.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import numpy as np
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.series import FED_IN, TAKEN, RegisterSum
-from gridpact.core.units import SECONDS_PER_DAY, split_by_largest_remainder
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, split_by_largest_remainder
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
@@ -34,21 +34,21 @@ _KEPT_S = 2 * 366 * SECONDS_PER_DAY
 
 
 def find_sums(readings: Readings, divided: Readings, slot_length_s: int) -> list[RegisterSum]:
-    """Return the sums of each gap that a register spans, and of the rest of its incomplete days.
+    """Return the sums of each gap that a register spans, and of the rest of its outer hours.
 
     Args:
         divided: the same files, read with each register's rise divided over its gap.
     """
     sums = []
-    lengths = np.diff([*readings.firsts, len(readings.starts_s)])
+    hours = (readings.starts_s - readings.starts_s[0]) // SECONDS_PER_HOUR
     edges_s = [*readings.starts_s.tolist(), int(readings.starts_s[-1]) + slot_length_s]
     is_spanned = readings.unread & ~divided.unread
     registers = {first.point for first, _ in divided.register_ends}
     for row, point in enumerate(readings.points):
         if point not in registers and not is_spanned[row].any():
             continue
-        has_gap = np.repeat(np.logical_or.reduceat(readings.unread[row], readings.firsts), lengths)
-        # An import without estimates skips these days whole, so their measured parts count too.
+        has_gap = np.isin(hours, hours[readings.unread[row]])
+        # If the day is stored in hours, such an hour is estimated as a whole; see `join_at_edges`.
         kinds = np.where(has_gap & ~divided.unread[row], 1 + is_spanned[row], 0)
         changes = np.flatnonzero(np.diff(kinds, prepend=0, append=0)).tolist()
         for first, end in pairwise(changes):

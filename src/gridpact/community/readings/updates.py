@@ -3,50 +3,81 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import dataclass, field
+from itertools import pairwise
 from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET, Task
+from gridpact.community.readings.day_merging import (
+    add_up_part,
+    count_intervals,
+    fill_from_stored,
+    has_same_registers,
+    keep_final_parts,
+    keep_final_values,
+    list_conflicts,
+)
 from gridpact.community.readings.estimates import is_placeholder
-from gridpact.community.readings.intervals import add_up
+from gridpact.community.readings.partial_days import build_partial_day, read_partial_days
 from gridpact.energy.metering.types import Flag
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, ReportDay, split_marks
 from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
+    from gridpact.community.readings.partial_days import PartialDay
     from gridpact.community.readings.series import Readings
 
 
-class Updates(NamedTuple):
-    """The differences between imported readings and the ledger."""
+@dataclass(slots=True)
+class Updates:
+    """The differences between imported readings and the stored ones."""
 
-    energies: dict[tuple[str, date], MarkedEnergy]
+    energies: dict[tuple[str, date], MarkedEnergy] = field(default_factory=dict)
     """New versions of readings, by member id and day."""
-    ignored: dict[date, list[str]]
+    ignored: dict[date, list[str]] = field(default_factory=dict)
     """Names of members whose provisional values were ignored in favour of final ones, by day."""
+    parts: list[PartialDay] = field(default_factory=list)
+    """New versions of the measured parts of incomplete days."""
+    incomplete: dict[date, list[str]] = field(default_factory=dict)
+    """Names of members whose readings wait for the rest of their day, by day."""
+    replaced_parts: dict[date, list[str]] = field(default_factory=dict)
+    """Names of members whose stored part of a day has other values than the files, by day."""
+    may_be_cut_off: bool = False
+    """Whether a series ends within a day, and its last value differs from the stored one."""
 
 
 def find_updates(
-    office: Office, people: Sequence[Person], readings: Readings, *, estimates: bool
+    office: Office,
+    people: Sequence[Person],
+    readings: Readings,
+    *,
+    estimates: bool,
+    is_message: bool = False,
 ) -> Updates:
     """Compare imported readings and their quality marks with the stored ones.
 
-    A metering point with gaps on a day is skipped, unless estimates are allowed; the gaps then keep
-    the stored readings. Readings from the grid operator's report are replaced only by those of
-    another report.
+    Gaps are filled from the stored part of their day, and then from the ledger. A day that still
+    has gaps waits for the rest, unless estimates are allowed. Readings from the grid operator's
+    report are replaced only by those of another report.
+
+    Args:
+        is_message: whether the readings are messages, already merged with the archived ones.
     """
     rows = {ledger_point_id(office, point): row for row, point in enumerate(readings.points)}
-    ends = [*readings.firsts[1:], len(readings.starts_s)]
-    energies, ignored = {}, defaultdict(list)
+    spans = [slice(*span) for span in pairwise([*readings.firsts, len(readings.starts_s)])]
+    merger = _Merger(office, read_partial_days(office), estimates, is_message)
     for person in people:
-        for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
+        for day, span in zip(readings.days, spans, strict=True):
             energy = energy_of(office, person.id, day)
             stored = {point.point: point for point in energy.points} if energy else {}
             # Stored readings are corrected even if nobody holds the point on this day, since
@@ -58,16 +89,16 @@ def find_updates(
                 for holding in person.member.holdings
                 if holding.first_day <= day <= holding.last_day
             }
-            imported = {}
+            points = dict(stored)
             for name, (takes, gives) in directions.items():
                 if name not in rows or (not readings.stated and _is_allocated(stored.get(name))):
                     continue
-                unread = readings.unread[rows[name], first:end]
-                if unread.all() or (unread.any() and not estimates):
+                unread = readings.unread[rows[name], span]
+                if unread.all():
                     continue
-                taken, allocated, given, sold = readings.wh[:, rows[name], first:end].tolist()
-                flags = readings.flags[rows[name], first:end]
-                point = MarkedPoint(
+                taken, allocated, given, sold = readings.wh[:, rows[name], span].tolist()
+                flags = readings.flags[rows[name], span]
+                imported = MarkedPoint(
                     name,
                     taken if takes else [],
                     given if gives else [],
@@ -77,80 +108,119 @@ def find_updates(
                     (flags == Flag.SUBSTITUTE.value).nonzero()[0].tolist(),
                     (flags == Flag.PROVISIONAL.value).nonzero()[0].tolist(),
                 )
-                imported[name] = _fill_from_stored(stored[name], point) if name in stored else point
-            merged = {
-                name: keep_final_values(stored[name], point) if name in stored else point
-                for name, point in imported.items()
-            }
-            if merged != imported:
-                ignored[day].append(person.member.name)
-            if (points := stored | merged) != stored:
-                version = energy.version + 1 if energy else 1
-                ordered = [points[name] for name in sorted(points)]
-                energies[person.id, day] = MarkedEnergy(version, ordered)
-    return Updates(energies, dict(ignored))
+                place = _Place(person.member.name, readings.points[rows[name]], day)
+                if merged := merger.merge(place, stored.get(name), imported):
+                    points[name] = merged
+            if points != stored:
+                merger.updates.energies[person.id, day] = _build_version(energy, points)
+    return merger.updates
 
 
-def _fill_from_stored(stored: MarkedPoint, imported: MarkedPoint) -> MarkedPoint:
-    """Fill the gaps of imported readings with stored ones, which no estimate may replace."""
-    old_count, new_count = (len(item.taken_wh or item.given_wh) for item in (stored, imported))
-    if not imported.estimated or len(stored.estimated) == old_count:
-        return imported
-    count = gcd(old_count, new_count)
-    # `add_up` would drop the mark of a gap that shares a longer interval with a provisional value.
-    gaps = {index * count // new_count for index in imported.estimated}
-    stored = add_up(stored, count)
-    kept = gaps.difference(stored.estimated)
-    if not kept:
-        return imported
-    imported = add_up(imported, count)
-    zeros = [0] * count  # for a direction or an allocation that only the import has
-    taken, given, allocated, sold = (
-        [(old_wh or zeros)[index] if index in kept else wh for index, wh in enumerate(new_wh)]
-        for old_wh, new_wh in zip(get_registers(stored), get_registers(imported), strict=True)
-    )
-    return MarkedPoint(
-        imported.point,
-        taken,
-        given,
-        allocated,
-        sold,
-        sorted(gaps - kept),
-        sorted(kept.intersection(stored.substitute) | set(imported.substitute) - gaps),
-        sorted(kept.intersection(stored.provisional) | set(imported.provisional) - gaps),
-    )
+class _Place(NamedTuple):
+    """A member's name, a metering point as the member table spells it, and a day."""
+
+    member: str
+    point: str
+    day: date
+
+    def add_to(self, names: dict[date, list[str]]) -> None:
+        """List the member under the day, once."""
+        if self.member not in names.setdefault(self.day, []):
+            names[self.day].append(self.member)
 
 
-def keep_final_values(stored: MarkedPoint, imported: MarkedPoint) -> MarkedPoint:
-    """Return the imported readings, except where a provisional value would replace a final one."""
-    if not imported.provisional:
-        return imported
-    old, new = get_registers(stored), get_registers(imported)
-    count = len(stored.taken_wh or stored.given_wh)
-    final = set(range(count)).difference(stored.estimated, stored.provisional)
-    if list(map(len, old)) != list(map(len, new)):
-        # Days with other intervals or registers cannot be merged without guessing.
-        return stored if final else imported
-    kept = final.intersection(imported.provisional)
-    taken, given, allocated, sold = (
-        [old_wh[index] if index in kept else wh for index, wh in enumerate(new_wh)]
-        for old_wh, new_wh in zip(old, new, strict=True)
-    )
-    return MarkedPoint(
-        imported.point,
-        taken,
-        given,
-        allocated,
-        sold,
-        imported.estimated,
-        sorted(kept.intersection(stored.substitute).union(imported.substitute)),
-        [index for index in imported.provisional if index not in kept],
-    )
+@dataclass(slots=True)
+class _Merger:
+    """Merges the days of one import with the stored ones, and collects its findings."""
+
+    office: Office
+    parts: Mapping[tuple[str, date, bool], PartialDay]
+    estimates: bool
+    is_message: bool
+    updates: Updates = field(default_factory=Updates)
+
+    def merge(
+        self, place: _Place, stored: MarkedPoint | None, imported: MarkedPoint
+    ) -> MarkedPoint | None:
+        """Return a point's day as the ledger should have it, or None if it waits for the rest."""
+        point = self._join_part(place, imported)
+        if point.estimated and not self.estimates:
+            # Messages are completed only by other messages, since stored values may be cancelled.
+            if self.is_message or not stored or not has_same_registers(stored, point):
+                place.add_to(self.updates.incomplete)
+                return None
+            self._check_end(stored, imported)
+            point = fill_from_stored(stored, point, keeps_estimates=True)
+        elif stored and point.estimated:
+            point = fill_from_stored(stored, point)
+        merged = keep_final_values(stored, point) if stored else point
+        if merged != point:
+            place.add_to(self.updates.ignored)
+        return merged
+
+    def _join_part(self, place: _Place, imported: MarkedPoint) -> MarkedPoint:
+        """Join imported readings with the stored part of their day, and record the new part."""
+        is_stated = bool(imported.allocated_wh or imported.sold_wh)
+        part = self.parts.get((imported.point, place.day, is_stated))
+        point = imported
+        is_archived = self.is_message
+        if part and not (is_archived and part.is_archived):
+            is_archived = False
+            earlier = part.to_readings(imported.point)
+            if list_conflicts(earlier, imported):
+                place.add_to(self.updates.replaced_parts)
+                self._check_end(earlier, imported)
+            if has_same_registers(earlier, imported):
+                point = keep_final_parts(earlier, fill_from_stored(earlier, imported))
+        if point.estimated:
+            new = build_partial_day(
+                self.office, place.point, place.day, point, is_archived=is_archived
+            )
+            if new != part:
+                self.updates.parts.append(new)
+        return point
+
+    def _check_end(self, stored: MarkedPoint, imported: MarkedPoint) -> None:
+        """Notice a file that was cut off in a number, so that it ends with 1.2 instead of 1.25."""
+        count = gcd(count_intervals(stored), count_intervals(imported))
+        last = max(set(range(count)).difference(add_up_part(imported, count).estimated), default=0)
+        if last < count - 1 and last in list_conflicts(stored, imported):
+            self.updates.may_be_cut_off = True
 
 
-def get_registers(point: MarkedPoint) -> tuple[list[int], ...]:
-    """Return a point's consumption and feed-in, and the allocated part of each."""
-    return point.taken_wh, point.given_wh, point.allocated_wh, point.sold_wh
+def add_partial_days(
+    office: Office,
+    people: Sequence[Person],
+    energies: Mapping[tuple[str, date], MarkedEnergy],
+    days: Collection[date],
+) -> dict[tuple[str, date], MarkedEnergy]:
+    """Return `energies` with the stored parts of some days, whose gaps are then to be estimated."""
+    parts = {
+        # The sharing key allocates an estimated day, so a report's part loses its allocation.
+        (name, day): replace(part.to_readings(name), allocated_wh=[], sold_wh=[])
+        for (name, day, _), part in sorted(read_partial_days(office).items())
+        if day in days
+    }
+    holdings = defaultdict(list)
+    for person in people:
+        for holding in person.member.holdings:
+            holdings[ledger_point_id(office, holding.point)].append((person.id, holding))
+    result = dict(energies)
+    for (name, day), part in parts.items():
+        for member_id, holding in holdings[name]:
+            stored = energy_of(office, member_id, day)
+            latest = result.get((member_id, day)) or stored
+            points = {point.point: point for point in latest.points} if latest else {}
+            is_held = holding.first_day <= day <= holding.last_day
+            fits = (holding.takes, holding.gives) == (bool(part.taken_wh), bool(part.given_wh))
+            if is_held and fits and name not in points:
+                result[member_id, day] = _build_version(stored, points | {name: part})
+    return result
+
+
+def _build_version(stored: MarkedEnergy | None, points: Mapping[str, MarkedPoint]) -> MarkedEnergy:
+    version = stored.version + 1 if stored else 1
+    return MarkedEnergy(version, [points[name] for name in sorted(points)])
 
 
 def _is_allocated(point: MarkedPoint | None) -> bool:

@@ -46,11 +46,20 @@ if TYPE_CHECKING:
 
 
 def describe_replacements(
-    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
+    office: Office,
+    people: Sequence[Person],
+    energies: Mapping[tuple[str, date], MarkedEnergy],
+    replaced_parts: Mapping[date, list[str]],
 ) -> Iterator[Message]:
-    """Name the members and days whose stored readings are replaced, apart from estimates."""
+    """Name the members and days whose stored readings are replaced, apart from estimates.
+
+    Args:
+        replaced_parts: the names of members whose part of an incomplete day is replaced, by day.
+    """
     replaced = dict(_list_replaced(office, energies))
-    for first, last, names in _group_by_span(people, energies, replaced):
+    spans = list(_group_by_span(people, energies, replaced))
+    spans += [span for span in spans_of(replaced_parts) if span not in spans]
+    for first, last, names in spans:
         yield Message(
             "The readings of {names} ({days}) differ from the stored ones, and replace them.",
             names=join_names(names),

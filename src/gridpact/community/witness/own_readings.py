@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.readings.comparison import strip_rank
+from gridpact.community.readings.comparison import join_deliveries, strip_rank
 from gridpact.community.witness.points import PointMatcher
 from gridpact.community.witness.store import DATABASE, open_store
 from gridpact.ledger.oversight.pending import OBJECTIONS
@@ -43,15 +44,15 @@ def sum_own_readings(folder: Path, days: Iterable[PendingDay]) -> dict[str, OwnR
     with open_store(folder) as store:
         matcher, labels = PointMatcher(store.read_secret(), keys), store.read_series()
         for day, points in objected.items():
-            latest = {
-                (points[matches[0]], values.feeds_in): (labels[series][0], int(values.wh.sum()))
-                for series, values in store.read_values(day)
+            names, deliveries = {}, defaultdict(list)
+            for series, values in store.read_values(day):
                 # The node may have added a series just now, and one that names two points is vague.
-                if series in labels
-                and len(matches := matcher.match(labels[series])) == 1
-                and matches[0] in points
-            }
-            for (point, _), (name, energy_wh) in latest.items():
+                matches = matcher.match(labels[series]) if series in labels else []
+                if len(matches) == 1 and matches[0] in points:
+                    names[points[matches[0]]] = labels[series][0]
+                    deliveries[points[matches[0]], values.feeds_in].append(values)
+            for (point, _), own in deliveries.items():
                 earlier_wh = sums[point].energy_wh if point in sums else 0
-                sums[point] = OwnReading(name, earlier_wh + energy_wh)
+                energy_wh = int(join_deliveries(own).wh.sum())
+                sums[point] = OwnReading(names[point], earlier_wh + energy_wh)
     return sums

@@ -51,7 +51,8 @@ def write_community(folder: Path, days: int, members: int, today: date) -> None:
     people, rng = read_people(folder), np.random.default_rng(1)
     for period, group in groupby(all_days, office.settings.period):
         month = list(group)
-        energies, _ = find_updates(office, people, _generate(points, month, rng), estimates=False)
+        readings = _generate(points, month, rng)
+        energies = find_updates(office, people, readings, estimates=False).energies
         tasks = plan_settlement(office, people, month, energies).tasks
         office.write([*plan_reports(energies), *tasks], key)
         if month[-1] == office.settings.days_of(period)[1]:

@@ -70,7 +70,17 @@ CASES = {
     "absent day": (TAKER, [], Reason.NOT_IN_FILES),
     "correction": (TAKER, [deliver(OTHER), deliver()], None),
     "ignored correction": (TAKER, [deliver(), deliver(OTHER)], Reason.DIFFERENT),
-    "incomplete correction": (TAKER, [deliver(), deliver(ZEROS, Flag.MISSING)], None),
+    "partial correction": (
+        replace(TAKER, taken_wh=[WH[0], *ZEROS[1:]]),
+        [deliver(), deliver(ZEROS, Flag.MISSING)],
+        None,
+    ),
+    "ignored partial correction": (
+        TAKER,
+        [deliver(), deliver(ZEROS, Flag.MISSING)],
+        Reason.DIFFERENT,
+    ),
+    "incomplete message": (TAKER, [deliver(), deliver(ZEROS, Flag.MISSING, is_message=True)], None),
     "provisional after final": (TAKER, [deliver(), deliver(OTHER, Flag.PROVISIONAL)], None),
     "final value in no file": (TAKER, [deliver(OTHER, Flag.PROVISIONAL)], Reason.DIFFERENT),
 }
@@ -82,10 +92,15 @@ def test_a_point_is_confirmed_only_as_an_import_would_write_it(case):
     assert compare(point, *deliveries) == reason
 
 
-def test_a_day_may_come_in_two_files():
-    evening = deliver(OTHER, Flag.MISSING)
-    night = deliver([WH[0], *ZEROS[1:]], flags=np.array([0] + [Flag.MISSING] * 23, np.uint8))
-    assert compare(TAKER, night, evening) is None
+@pytest.mark.parametrize("is_report", [False, True])
+def test_a_day_may_come_in_two_files(is_report):
+    evening = deliver(OTHER, Flag.MISSING, shared=OTHER if is_report else None)
+    night_wh = [WH[0], *ZEROS[1:]]
+    flags = np.array([0] + [Flag.MISSING] * 23, np.uint8)
+    night = deliver(night_wh, flags=flags, shared=night_wh if is_report else None)
+    point = replace(TAKER, allocated_wh=WH if is_report else [])
+    assert compare(point, night, evening) is None
+    assert compare(point, evening, deliver(), night) is None
 
 
 def test_an_invented_point_is_no_estimate():

@@ -159,6 +159,6 @@ def test_a_surplus_above_the_generation_is_rejected(folder):
 
 
 def test_the_first_of_several_files_is_not_blamed_for_a_future_day(folder: Path) -> None:
-    plan = SimpleNamespace(days=[date(2026, 11, 2)])
+    plan = SimpleNamespace(days=[date(2026, 11, 2)], gaps={})
     with pytest.raises(InputError, match=r"old\.csv, new\.csv: one of these files"):
         require_past(plan, date(2026, 11, 1), [folder / "old.csv", folder / "new.csv"])

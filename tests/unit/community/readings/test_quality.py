@@ -19,7 +19,7 @@ from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.readings.updates import keep_final_values
+from gridpact.community.readings.day_merging import keep_final_values
 from gridpact.core.errors import InputError
 from gridpact.ledger.days.types import MarkedPoint
 from gridpact.node import audit_ledger

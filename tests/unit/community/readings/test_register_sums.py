@@ -270,12 +270,10 @@ def check_random_imports(office, folder, seed):
     }
     files = cut_into_files(folder, wh, rng)
     plans = []
-    skipped = []
     measured = {}
     while files:
         together = [files.pop() for _ in range(rng.choice([1, rng.randint(1, len(files))]))]
         plans.append(import_files(office, *together, estimates=rng.random() < 0.6))
-        skipped += [together] if plans[-1].skipped_days else []
         before = measured
         measured = read_measured(office)
         assert before.items() <= measured.items()
@@ -283,9 +281,6 @@ def check_random_imports(office, folder, seed):
     # Days without any stored readings wait, and cannot be billed until they are estimated.
     if not is_complete(office):
         fill_gaps(office)
-    if not is_complete(office):  # Days before the first stored one need the warning's remedy.
-        for together in skipped:
-            import_files(office, *together, estimates=True)
     assert measured.items() <= read_measured(office).items()
     assert [sum(read_wh(office, member)) for member in ("m1", "m2")] == list(map(sum, wh.values()))
     return plans

@@ -66,6 +66,15 @@ def test_a_gap_is_shown_and_filled_with_estimates(own, office, tmp_path):
     assert "Nothing to estimate" in office.get(f"{PATH}/estimates").text
 
 
+def test_a_day_may_be_uploaded_in_two_parts(own, office, tmp_path):
+    path = day_file(tmp_path, DAY)
+    header, *rows = path.read_text().splitlines()
+    for part, expected_wh in ((rows[12:], None), (rows[:12], 24_000)):
+        path.write_text("\n".join([header, *part]))
+        press(office, send_files(office, PATH, path), IMPORT)
+        assert consumption_wh(own) == expected_wh
+
+
 def test_an_uploaded_message_is_not_replaced_by_an_older_one(own, office, tmp_path):
     starts, path = list_starts(DAY), tmp_path / "message.xml"
     for wh, created in ((250, starts[-1]), (200, starts[0])):

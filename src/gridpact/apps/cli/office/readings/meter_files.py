@@ -91,7 +91,7 @@ def import_(
         typer.echo(
             "import the missing readings, or add --estimate to estimate them from the previous week"
         )
-    if not plan.tasks:
+    if not (plan.tasks or plan.awaits_rest):
         typer.echo("nothing new")
     for path in () if dry_run else runner.apply(action, planned).result:
         undo = command_line("formats", folder, "--forget", path.stem)

@@ -13,9 +13,10 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
 from gridpact.community.readings.estimates import with_estimates
+from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.register_sums import list_days, read_sums
 from gridpact.community.readings.settlement import awaits_files, plan_settlement
-from gridpact.community.readings.updates import plan_reports
+from gridpact.community.readings.updates import add_partial_days, plan_reports
 from gridpact.community.views.readings.completeness import find_first_day
 from gridpact.energy.tables.calendar import days_between
 
@@ -45,7 +46,6 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
         for day in days_between(max(find_first_day(office) or date.max, first_day), last_day)
         if awaits_files(office, day) and not has_ended(office, day)
     }
-    start = min((min(by_day) for by_day in sum_ledger(office).values()), default=date.max)
     sums = {
         item: list_days(item, office.settings.zone)
         for own in read_sums(office.folder).values()
@@ -54,14 +54,22 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
     sums = {item: spanned for item, spanned in sums.items() if not days.isdisjoint(spanned)}
     # A register's gap may have begun on days that were estimated before its energy was known.
     revised = {day for spanned in sums.values() for day in spanned if not has_ended(office, day)}
+
+    def is_wanted(member_id: str, day: date) -> bool:
+        return day in days or (day in revised and energy_of(office, member_id, day) is not None)
+
+    parts = add_partial_days(office, people, {}, days | revised)
+    wanted = {
+        key: energy for key, energy in parts.items() if is_wanted(*key) and key[1] <= last_day
+    }
+    aligned = align_intervals(office, people, wanted, ())
+    measured = aligned.imported | aligned.stored
+    firsts = [min(by_day) for by_day in sum_ledger(office).values()]
+    start = min([*firsts, *(day for _, day in measured)], default=date.max)
     filled = {}
     if start <= last_day:
-        filled = with_estimates(office, people, {}, days_between(start, last_day), list(sums))
-    energies = {
-        key: energy
-        for key, energy in filled.items()
-        if key[1] in days or (key[1] in revised and energy_of(office, *key))
-    }
+        filled = with_estimates(office, people, measured, days_between(start, last_day), list(sums))
+    energies = {key: energy for key, energy in filled.items() if is_wanted(*key)}
     incomplete = plan_settlement(office, people, days, {}).waiting.keys() | (
         days & unsettled_days(office)
     )
@@ -70,7 +78,9 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
     tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
     tasks += get_mode(office).plan_day_billing(tasks) if tasks else []
     return GapFilling(
-        sum_updates(office, energies),
+        sum_updates(
+            office, {key: energies[key] for key in energies.keys() - aligned.stored.keys()}
+        ),
         sorted(incomplete - settlements.waiting.keys()),
         settlements.waiting,
         list(corrections(office, people, tasks)),

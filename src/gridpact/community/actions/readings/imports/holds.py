@@ -78,9 +78,6 @@ def examine_files(
     issued = office.issued_periods()
     invoiced = [day for day in result.days if office.settings.period(day) in issued]
     findings = check_import(office, result)
-    if any(file_format.delivery for file_format in result.formats):
-        # A message cannot be cut off unnoticed, and the archive keeps it until the rest arrives.
-        findings = [finding for finding in findings if finding.code != "incomplete_days"]
 
     def describe(code: str) -> list[str]:
         return [str(finding) for finding in findings if finding.code == code]
@@ -90,7 +87,7 @@ def examine_files(
         (Reason.DOUBT, describe("other_community")),
         (Reason.OUTLIER, [str(item) for item in findings if item.level is Level.CONFIRM]),
         (Reason.DOUBT, describe("doubtful_readings")),
-        (Reason.GAPS, describe("incomplete_days")),
+        (Reason.GAPS, describe("readings_replaced") if result.may_be_cut_off else []),
         (Reason.OVERTAKEN, describe("unknown_age")),
         (Reason.INVOICED, describe("correction") or list(map(str, invoiced))),
     ):

@@ -18,7 +18,6 @@ from gridpact.community.actions.readings.imports.summary import (
     describe_files,
     describe_invoiced_imbalance,
     find_estimated_days,
-    find_gaps,
     replaces_readings,
     sum_new_wh,
 )
@@ -66,6 +65,7 @@ from gridpact.community.readings.operator_points import (
     points_of,
 )
 from gridpact.community.readings.operator_report import Difference
+from gridpact.community.readings.partial_days import keep_partial_days
 from gridpact.community.readings.quality import Marks, find_marks
 from gridpact.community.readings.register_ends import keep_ends
 from gridpact.community.readings.register_merger import RegisterMerger
@@ -73,7 +73,12 @@ from gridpact.community.readings.register_sums import keep_sums
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.skipped_days import describe_skipped_days
-from gridpact.community.readings.updates import find_updates, plan_reports
+from gridpact.community.readings.updates import (
+    Updates,
+    add_partial_days,
+    find_updates,
+    plan_reports,
+)
 from gridpact.community.readings.versions import (
     describe_repeated_tables,
     describe_replacements,
@@ -175,8 +180,12 @@ def import_of(
     )
     planner = _Planner(office, people, members, readings, estimates)
     plan = planner.check_files(plan)
-    plan, aligned = planner.select_updates(plan)
-    plan = planner.compare_with_ledger(plan, aligned.imported, files, options)
+    is_message = any(file_format.delivery for file_format in formats)
+    updates = find_updates(office, people, readings, estimates=estimates, is_message=is_message)
+    plan, aligned = planner.select_updates(plan, updates)
+    # Estimates come first, so that the checks see the values that are billed.
+    aligned = planner.add_estimates(aligned, plan.register_sums)
+    plan = planner.compare_with_ledger(plan, aligned.imported, updates, files, options)
     return planner.plan_tasks(plan, aligned, backlog)
 
 
@@ -203,9 +212,6 @@ class _Planner:
             foreign=list(describe_other_communities(self.office, list_community_ids(plan.formats))),
             awaits_rest=has_partial_days(readings, self.members, plan.formats),
         )
-        if not self.estimates:
-            gaps = find_gaps(self.people, readings, self.office.settings.bills_day)
-            plan = plan._replace(gaps=gaps)
         is_partial = any(file_format.delivery for file_format in plan.formats)
         # A message has the registers at the grid connection, and no columns that could be renamed.
         if not is_partial:
@@ -230,11 +236,18 @@ class _Planner:
         whole = set(map(str, list_whole_days(self.readings, self.members)))
         return [item for item in compare() if item.start[:10] in whole] if whole else []
 
-    def select_updates(self, plan: Import) -> tuple[Import, AlignedReadings]:
+    def select_updates(self, plan: Import, updates: Updates) -> tuple[Import, AlignedReadings]:
         """Find the new or changed readings of open days, with one interval for each day."""
         office = self.office
-        found, ignored = find_updates(office, self.people, self.readings, estimates=self.estimates)
-        energies, late = remove_late_readings(office, found)
+        energies, late = remove_late_readings(office, updates.energies, updates.incomplete)
+        if self.estimates:
+            people = restrict_to_contracts(office, self.people)
+            energies = add_partial_days(office, people, energies, self._list_estimated(energies))
+        gaps = {
+            day: names
+            for day, names in updates.incomplete.items()
+            if office.settings.bills_day(day) and not has_ended(office, day)
+        }
         aligned = align_intervals(office, self.people, energies, unsettled_days(office))
         days = {day for _, day in aligned.imported}
         warnings = [*plan.doubts, *late]
@@ -246,23 +259,76 @@ class _Planner:
         if aligned.days:
             # If other members' stored readings lose detail, the inbox leaves the file to a person.
             (warnings if aligned.stored else notes).append(aligned.describe())
-        return plan._replace(ignored=ignored, doubts=warnings, about_files=notes), aligned
+        plan = plan._replace(
+            ignored=updates.ignored,
+            doubts=warnings,
+            about_files=notes,
+            gaps=gaps,
+            silent=silent_days(
+                office, self.people, {day for _, day in aligned.imported | aligned.stored}
+            ),
+            parts=updates.parts,
+            awaits_rest=plan.awaits_rest or bool(updates.incomplete and updates.parts),
+            may_be_cut_off=updates.may_be_cut_off,
+            replaces=bool(updates.replaced_parts),
+        )
+        return plan, aligned
+
+    def add_estimates(
+        self, aligned: AlignedReadings, sums: Sequence[RegisterSum]
+    ) -> AlignedReadings:
+        """Estimate the gaps if that is allowed, or else only adjust earlier estimates to `sums`."""
+        office = self.office
+        energies = aligned.imported | aligned.stored
+        span = days_with_readings(office, {day for _, day in energies})
+        if not span or not (self.estimates or sums):
+            return aligned
+        people = restrict_to_contracts(office, self.people)
+        if self.estimates:
+            wanted = self._list_estimated(energies)
+            filled = with_estimates(office, people, energies, span, sums)
+            energies = {key: item for key, item in filled.items() if key[1] in wanted}
+        else:
+            rescaled = rescale_estimates(office, people, energies, span, sums)
+            energies |= {
+                key: item for key, item in rescaled.items() if not has_ended(office, key[1])
+            }
+        return aligned._replace(
+            imported={key: item for key, item in energies.items() if key not in aligned.stored},
+            stored={key: item for key, item in energies.items() if key in aligned.stored},
+        )
+
+    def _list_estimated(self, energies: _Energies) -> set[date]:
+        """Return the days whose gaps an import with estimates fills."""
+        office = self.office
+        return {
+            day
+            for day in days_with_readings(office, {day for _, day in energies})
+            if (office.settings.bills_day(day) or day in self.readings.days)
+            and not has_ended(office, day)
+        }
 
     def compare_with_ledger(
-        self, plan: Import, energies: _Energies, files: Sequence[Path], options: ReadOptions
+        self,
+        plan: Import,
+        energies: _Energies,
+        updates: Updates,
+        files: Sequence[Path],
+        options: ReadOptions,
     ) -> Import:
         """Add the signs that readings are implausible, or older than the stored ones."""
         office = self.office
-        updates = sum_updates(office, energies)
-        history = sum_ledger(office, near=updates)
+        totals = sum_updates(office, energies)
+        history = sum_ledger(office, near=totals)
         # Messages state when they were created, so only a table can be older without showing it.
         has_tables = not all(file_format.delivery for file_format in plan.formats)
-        replacements = describe_replacements(office, self.people, energies) if has_tables else ()
+        replacements = describe_replacements(office, self.people, energies, updates.replaced_parts)
         return plan._replace(
-            comparison=compare_amounts(self.members, updates, history),
-            shapes=check_shapes(self.members, updates, history),
+            totals=totals,
+            comparison=compare_amounts(self.members, totals, history),
+            shapes=check_shapes(self.members, totals, history),
             unknown_age=list(describe_unknown_age(office, self.members, plan.formats, energies)),
-            replacements=list(replacements),
+            replacements=list(replacements) if has_tables else [],
             repeats=list(describe_repeated_tables(office, self.people, files, options, energies)),
         )
 
@@ -273,9 +339,7 @@ class _Planner:
         mode = get_mode(office)
         bills_day = office.settings.bills_day
         energies = aligned.imported | aligned.stored
-        silent = silent_days(office, people, {day for _, day in energies})
-        if self.estimates or plan.register_sums:
-            energies = self._add_estimates(energies, plan.register_sums)
+        silent = plan.silent
         changed = {day for _, day in energies}
         # An interrupted import may have left readings that no settlement has followed.
         due = {*changed, *silent, *unsettled_days(office), *backlog.days}
@@ -289,45 +353,23 @@ class _Planner:
         if self.readings.stated:
             billed = list(filter(bills_day, changed))
             warnings += mode.describe_unbilled_energy(people, billed, tasks)
-        new = {key: energy for key, energy in energies.items() if key not in aligned.stored}
-        taken_wh, fed_in_wh = sum_new_wh(office, new)
+        taken_wh, fed_in_wh = sum_new_wh(office, aligned.imported)
         return plan._replace(
             days=sorted(changed.difference(silent)),
             taken_wh=taken_wh,
             fed_in_wh=fed_in_wh,
             settled=sorted(changed.difference(settlements.waiting)),
             waiting={day: names for day, names in settlements.waiting.items() if bills_day(day)},
-            silent=silent,
             estimated=find_estimated_days(office, people, energies),
             marks=find_marks(office, people, list(filter(bills_day, self.readings.days)), energies),
             doubts=warnings,
             # Intensities come first, because a day can become final with its readings.
             tasks=[*plan.intensities.tasks, *tasks],
             changes=list(corrections(office, people, tasks)),
-            totals=sum_updates(office, new),
-            replaces=replaces_readings(office, energies),
+            replaces=plan.replaces or replaces_readings(office, energies),
             imbalance=describe_invoiced_imbalance(office, people, energies),
             device_differences=differences,
         )
-
-    def _add_estimates(self, energies: _Energies, sums: Sequence[RegisterSum]) -> _Energies:
-        office = self.office
-        span = days_with_readings(office, {day for _, day in energies})
-        if not span:
-            return energies
-        people = restrict_to_contracts(office, self.people)
-        if not self.estimates:
-            rescaled = rescale_estimates(office, people, energies, span, sums)
-            return energies | {
-                key: item for key, item in rescaled.items() if not has_ended(office, key[1])
-            }
-        filled = with_estimates(office, people, energies, span, sums)
-        wanted = {d for d in span if office.settings.bills_day(d) or d in self.readings.days}
-        return {
-            key: item
-            for key, item in filled.items()
-            if key[1] in wanted and not has_ended(office, key[1])
-        }
 
 
 def _require_usable_messages(contents: Mapping[Path, Content], unbilled: Unbilled) -> None:
@@ -386,9 +428,10 @@ def require_past(plan: Import, today: date, files: Sequence[Path]) -> None:
     Raises:
         InputError: the import contains a future day.
     """
-    if not plan.days or plan.days[-1] <= today:
+    last_day = max([*plan.days, *plan.gaps], default=today)
+    if last_day <= today:
         return
-    day, names = Plain(plan.days[-1]), [path.name for path in files]
+    day, names = Plain(last_day), [path.name for path in files]
     if len(names) == 1:
         text = Message(
             "has readings of {day}, which is in the future; check the year in the files", day=day
@@ -408,12 +451,13 @@ def differences_file(office: Office, plan: Import) -> Path:
 
 
 def keep_findings(office: Office, plan: Import) -> list[Path]:
-    """Save an import's allocation differences, points, digests and formats; return new formats."""
+    """Save the results of an import that the ledger does not hold; return the new formats."""
     for cancellation in plan.cancellations:
         archive_cancellation(office.folder, cancellation)
     archive_messages(office.folder, plan.formats)
     plan.unbilled.save(office.folder)
     plan.overlaps.save(office.folder)
+    keep_partial_days(office, plan.parts, partial(has_ended, office))
     keep_sums(office.folder, plan.register_sums)
     keep_ends(office.folder, plan.register_ends)
     if plan.differences:

@@ -10,18 +10,28 @@ from gridpact.core.text.translation import Message, Plain
 from gridpact.ledger.days.intervals import slot_wh
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from gridpact.community.office import Office
     from gridpact.ledger.days.types import MarkedEnergy
 
 
 def remove_late_readings(
-    office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]
+    office: Office, energies: Mapping[tuple[str, date], MarkedEnergy], incomplete: Collection[date]
 ) -> tuple[dict[tuple[str, date], MarkedEnergy], list[Message]]:
-    """Return the readings of open days, and a warning if the others differ from the ledger."""
-    ended = {day for day in {day for _, day in energies} if has_ended(office, day)}
-    late = sorted(day for day in ended if not _matches_settled_sums(office, day, energies))
+    """Return the readings of open days, and a warning unless the others equal the ledger's.
+
+    Args:
+        incomplete: days of which the files have only a part, which cannot be compared with sums.
+    """
+    ended = {
+        day for day in {day for _, day in energies}.union(incomplete) if has_ended(office, day)
+    }
+    late = sorted(
+        day
+        for day in ended
+        if day in incomplete or not _matches_settled_sums(office, day, energies)
+    )
     kept = {key: energy for key, energy in energies.items() if key[1] not in ended}
     return kept, [_describe_late_days(late)] if late else []
 

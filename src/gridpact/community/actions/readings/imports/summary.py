@@ -7,12 +7,11 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.ledger_days import energy_of, settled_day
-from gridpact.community.members.terms import point_id
 from gridpact.community.readings.allocation_balance import describe_imbalance
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
@@ -75,39 +74,11 @@ def sum_new_wh(
 def find_estimated_days(
     office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
 ) -> dict[date, list[str]]:
-    """Return, by day, the members with a metering point whose new readings are all estimates."""
+    """Return, by day, the members with a metering point whose new readings have estimates."""
     names, by_day = {item.id: item.member.name for item in people}, defaultdict(list)
     for (member, day), energy in energies.items():
         stored = energy_of(office, member, day)
-        if any(
-            len(item.estimated) == len(item.taken_wh or item.given_wh)
-            for item in energy.points
-            if stored is None or item not in stored.points
-        ):
+        new = (item for item in energy.points if stored is None or item not in stored.points)
+        if any(item.estimated for item in new):
             by_day[day].append(names[member])
     return dict(by_day)
-
-
-def find_gaps(
-    people: Sequence[Person], readings: Readings, bills_day: Callable[[date], bool]
-) -> dict[date, list[str]]:
-    """Return, by billed day, the members whose readings cover only part of the day."""
-    rows = {point_id(point): row for row, point in enumerate(readings.points)}
-    ends = [*readings.firsts[1:], len(readings.starts_s)]
-    by_day = {}
-    for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
-        unread = readings.unread[:, first:end]
-        is_partial = (unread.max(axis=1) & ~unread.min(axis=1)).tolist()
-        partial_points = {point for point, row in rows.items() if is_partial[row]}
-        names = [
-            person.member.name
-            for person in people
-            if any(
-                point_id(holding.point) in partial_points
-                and holding.first_day <= day <= holding.last_day
-                for holding in person.member.holdings
-            )
-        ]
-        if names and bills_day(day):
-            by_day[day] = names
-    return by_day

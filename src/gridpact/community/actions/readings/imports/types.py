@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from gridpact.community.readings.gross_values import Overlaps
     from gridpact.community.readings.operator_points import OperatorPoints
     from gridpact.community.readings.operator_report import Difference
+    from gridpact.community.readings.partial_days import PartialDay
     from gridpact.community.readings.series import RegisterReading, RegisterSum
     from gridpact.community.views.readings.devices.replacement import DeviceDifference
     from gridpact.core.text.translation import Message
@@ -45,7 +46,7 @@ class Import(NamedTuple):
     silent: list[date]
     """Days without any readings that lie between days with readings."""
     estimated: dict[date, list[str]]
-    """Names of members whose readings are estimated for the whole day, by day."""
+    """Names of members whose readings have estimates, by day."""
     marks: Marks
     """Substitute and provisional values on the files' days, as they will be after the import."""
     ignored: dict[date, list[str]]
@@ -53,7 +54,7 @@ class Import(NamedTuple):
     about_files: list[str | Message]
     """Notes on how the files were read, one line per note."""
     gaps: dict[date, list[str]]
-    """Names of members whose readings are skipped because they are incomplete, by day."""
+    """Names of members whose readings wait for the rest of their day, by day."""
     doubts: list[str | Message]
     """Warnings about other skipped readings and about questionable metering points."""
     foreign: list[Message]
@@ -75,7 +76,7 @@ class Import(NamedTuple):
     replaces: bool
     """Whether any stored readings change."""
     awaits_rest: bool
-    """Whether the files are messages with only a part of a member's day."""
+    """Whether the files have a part of a member's day, which is kept for a later import."""
     unknown_age: list[Message]
     """Warnings about stored readings that may be newer than the messages that change them."""
     replacements: list[Message]
@@ -98,8 +99,12 @@ class Import(NamedTuple):
     """The days on which a market bills a device whose readings are not those of the files."""
     replaces_devices: bool = False
     """Whether `tasks` let the files replace the devices' readings on those days."""
+    parts: Sequence[PartialDay] = ()
+    """The measured parts of incomplete days, if they are new or changed."""
+    may_be_cut_off: bool = False
+    """Whether a series ends within a day, and its last value differs from the stored one."""
     register_sums: Sequence[RegisterSum] = ()
-    """The energy that cumulative registers counted on the days on which they have gaps."""
+    """The energy that cumulative registers counted across their gaps."""
     register_ends: Sequence[RegisterReading] = ()
     """The first and the last reading of each point that has only cumulative registers."""
 
@@ -123,7 +128,7 @@ class Import(NamedTuple):
 
     @property
     def skipped_days(self) -> list[Message]:
-        """One sentence per span of days that are skipped because they are incomplete."""
+        """One sentence per span of days that wait for the rest of their readings."""
         return list(describe_incomplete(self.gaps))
 
     @property

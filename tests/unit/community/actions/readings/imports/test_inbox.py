@@ -95,8 +95,9 @@ def test_files_are_imported_in_the_order_of_their_age(office, inbox):
 
 
 def cut_off(inbox):
-    path = day_file(inbox, DAY)
-    path.write_text("".join(path.read_text().splitlines(keepends=True)[:15]))
+    """Repeat a stored day, but end in the middle of the value 2,000."""
+    path = day_file(inbox, FIRST)
+    path.write_text("".join(path.read_text().splitlines(keepends=True)[:15])[:-6] + "0")
 
 
 def forget(inbox):
