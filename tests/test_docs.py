@@ -6,6 +6,7 @@ import ast
 import asyncio
 import re
 import runpy
+import subprocess
 from datetime import date
 from functools import cache
 from pathlib import Path
@@ -334,3 +335,10 @@ def test_the_make_targets_of_the_readme_exist():
     targets = re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text(encoding="utf-8"))
     assert "test" in documented
     assert documented <= set(targets)
+
+
+def test_make_help_lists_the_targets():
+    command = ["make", "--silent", "help"]
+    output = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
+    targets = re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text(encoding="utf-8"))
+    assert {line.split()[0] for line in output.splitlines()} == set(targets) - {"test-list"}

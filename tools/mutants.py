@@ -1,8 +1,15 @@
 """Run the tests against a seeded sample of mutants of the code that decides money.
 
-`make mutants SEED=1 COUNT=100` runs it; docs/contributing/testing.md has the method.
-mutmut's operators make the mutants. Each replaces a function's code in a forked process, so no
-source file is ever changed.
+`make mutants SEED=1 COUNT=100` runs it; docs/contributing/testing.md has the limits and the result.
+
+1. mutmut's operators mutate function bodies, except for type annotations, messages and invariants.
+2. A run without mutants records the statements that each test executes. It takes several minutes.
+   The result is cached in `out/mutants`, and renewed for a test when its file or a mutated file
+   that it executes has changed.
+3. A forked process replaces the function's code in memory, so no source file is ever changed. It
+   runs the covering tests, cheap and nearby ones first, until one fails. An endless loop counts as
+   a failure.
+4. A failure counts as catching the mutant only if the same tests pass in the same order without it.
 """
 
 from __future__ import annotations

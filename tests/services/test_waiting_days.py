@@ -1,6 +1,17 @@
 """Four validators settle a month's file while they trade, and one then recovers its ledger.
 
-Only `make test-long` runs this. `docs/contributing/testing.md` describes its settings.
+Only `make test-long` runs this. To save time, one process trades the waiting days, and each
+validator starts from a copy of its ledger. This prints each gate's delay and each process's memory:
+
+    GRIDPACT_FULL_SEARCH=1 .venv/bin/python -m pytest -s tests/services/test_waiting_days.py
+
+These environment variables change the case:
+
+- `GRIDPACT_WAITING_MEMBERS`: the number of members, of whom every fourth is a plant.
+- `GRIDPACT_WAITING_DAYS`: the days in the file. Three later days wait too.
+- `GRIDPACT_WAITING_SPEED`: market seconds per second. If fewer than three gates fall into the
+  settlement, a passing run counts as skipped.
+- `GRIDPACT_WAITING_FOLDER`: a folder that keeps the traded days for later runs.
 """
 
 import faulthandler

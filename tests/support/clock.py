@@ -1,7 +1,12 @@
 """The tests' wall clock, which starts at `START` in every run and ticks from there.
 
 A Python process that a test starts inherits the clock through `child_startup/sitecustomize.py`,
-and does not follow later moves. Monotonic clocks, OpenSSL and other programs are unaffected.
+and does not follow later moves. That needs `PYTHONPATH`, so extend the variable instead of
+replacing it. Monotonic clocks, OpenSSL and other programs are unaffected. Files keep the system's
+times, so a module that computes a file's age belongs in `_FILE_AGE_READERS`.
+
+`move_clock`, `clock_at` and `freeze_clock` give a test another time. After `use_system_clock`, its
+data must be relative to the present.
 """
 
 import os

@@ -2,6 +2,9 @@
 
 A fork is an ordinary child of the test's process: `Popen` signals it, waits for it and gets its
 exit code. Programs that are not listed, or that a shell starts, get new interpreters.
+
+Forks share their hash seeds (the services have two), and do not see source files that change during
+the run. With `GRIDPACT_FULL_SEARCH=1 make test-services`, all programs get new interpreters.
 """
 
 import ctypes

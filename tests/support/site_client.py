@@ -1,4 +1,7 @@
-"""Test clients for sites. Building an application's routes is slow, so they are reused."""
+"""Test clients for sites. Building an application's routes is slow, so they are reused.
+
+A route handler therefore holds no object of a site, and finds it in `app.state`.
+"""
 
 from collections import defaultdict
 from contextlib import contextmanager
