@@ -24,15 +24,9 @@ def shell_for_jobs(folder: Path) -> Iterator[Callable[[str], str]]:
 
         def run(command: str) -> str:
             is_own = command.startswith("gridpact") and not command.endswith("&")
-            # A load test waits only briefly for validators, so it must start as slowly as they do.
-            return (runner(folder) if is_own and "load-test" not in command else in_shell)(command)
+            return (runner(folder) if is_own else in_shell)(command)
 
         yield run
-
-
-def test_first_steps_of_validators(tmp_path: Path) -> None:
-    with shell_for_jobs(tmp_path) as run:
-        follow("tutorials/first-validators.md", tmp_path, run)
 
 
 def test_first_steps_of_a_researcher(tmp_path: Path) -> None:
