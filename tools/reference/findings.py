@@ -41,7 +41,14 @@ ARGUMENTS = {
     "Problem": (2, None, 1),
 }
 """The positions of the code, the level and the message. Without a level, the check stops."""
-WARNING_FOLDERS = [SOURCE / "community" / name for name in ("banking", "mail/server", "payments")]
+PROBLEM_LEVELS = {
+    SOURCE / "community" / folder: level
+    for folder, level in (
+        *(("banking", "WARNING"), ("mail/server", "WARNING"), ("payments", "WARNING")),
+        ("members", "CONFIRM"),
+    )
+}
+"""The folders whose problems are not raised, but leave something out or doubt a member table."""
 LEVELS = ("stop", "confirm", "warning", "note")
 COMPOSED_CODES = {
     "anchors_…": ("catching_up", "diverged", "not_admitted"),
@@ -229,11 +236,8 @@ def list_calls() -> Iterator[tuple[ast.expr, ast.expr, ast.expr, Scope]]:
                 case ast.Call(ast.Name(name), arguments) if name in ARGUMENTS:
                     code, level, text = ARGUMENTS[name]
                     if len(arguments) > max(code, text):
-                        # These problems are not raised: they leave out one payment or one e-mail.
-                        is_warning = name == "Problem" and path.parent in WARNING_FOLDERS
-                        default = ast.Attribute(
-                            ast.Name("Level"), "WARNING" if is_warning else "STOP"
-                        )
+                        levels = PROBLEM_LEVELS if name == "Problem" else {}
+                        default = ast.Attribute(ast.Name("Level"), levels.get(path.parent, "STOP"))
                         given = arguments[level] if level else default
                         yield arguments[code], given, arguments[text], scope
 

@@ -10,6 +10,7 @@ from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.member_types import key_of
 from gridpact.community.members.vat_statuses import format_statuses
 from gridpact.community.tariffs.prices import cents_text
+from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
 
+DIRECTION_ADDED = "direction_added"
+"""The code of the warning that settled days lack the readings of a point's new direction."""
 _PARTY_FIELDS = (
     *("street", "post_code", "town", "country", "email"),
     *("iban", "bic", "vat_id", "tax_number"),
@@ -101,7 +104,7 @@ def _describe_terms(holding: Holding) -> dict[str, object]:
 
 def warn_about_past_days(
     office: Office, before: Mapping[str, Member], people: Sequence[Person], asked: Collection[str]
-) -> Iterator[Message]:
+) -> Iterator[Message | Problem]:
     """Warn about changes to members' metering points that cannot be applied to past days.
 
     Args:
@@ -126,11 +129,12 @@ def warn_about_past_days(
                 and any(_is_held(holding, day) and _is_held(was, day) for day in open_days)
                 for was in directions[key_of(holding.point)]
             ):
-                yield Message(
+                text = Message(
                     "{point} has a new direction. Import its meter files again, so that it is "
                     "billed for the settled days too.",
                     point=holding.point,
                 )
+                yield Problem("", text, DIRECTION_ADDED)
 
 
 def _describe_unapplied_change(name: str, days: Sequence[date]) -> Message:

@@ -5,6 +5,7 @@ from shutil import copytree
 
 import pytest
 from tests.support.clock import move_clock
+from tests.support.community_folder import ADA
 from tests.support.questions import apply_after_stop
 from tests.support.sepa_office import (
     ADA_IBAN,
@@ -16,6 +17,8 @@ from tests.support.sepa_office import (
     configure,
     edit_members,
 )
+from tests.support.trading_community import day, day_file, found, run
+from tests.support.trading_invoices import JANUARY, catch_up
 from tests.support.web_forms import submit
 from tests.unit.apps.web.office_client import clicking, press
 
@@ -69,11 +72,12 @@ SWAPPED = TABLE.replace(ADA_IBAN, "?").replace(BEN_IBAN, ADA_IBAN).replace("?", 
     ("table", "code"),
     [
         (TABLE.replace("Ada Moser", "Carl Huber"), "member_renamed"),
+        (TABLE.replace(f"{ADA};Verbrauch", f"{ADA};beides"), "direction_added"),
         (SWAPPED, "bank_account_changed"),
         (add_column("UID", "", "ATU12345675", ""), "value_guessed"),
         (add_column("Teilnahmefaktor", "100", "100", "1"), "value_guessed"),
     ],
-    ids=["another person", "slipped IBANs", "no VAT status", "1 among 100s"],
+    ids=["another person", "new direction", "slipped IBANs", "no VAT status", "1 among 100s"],
 )
 def test_a_doubtful_member_table_stops(office, table, code):
     action, before = import_table(office, table), list_members(office)
@@ -178,3 +182,16 @@ def test_a_social_tariff_stops_no_documents(tmp_path):
         "price_below_cost"
     ]
     Community(office.folder).apply(ClosePeriod("2026-06"))
+
+
+def test_a_solar_plant_that_runs_at_night_stops_the_documents(tmp_path):
+    folder = found(tmp_path, "auction", "--carbon", "300", "--start", day(28)).folder
+    catch_up(folder, 31)
+    for number in (28, 29, 30):
+        path = day_file(tmp_path, day(number))
+        text = path.read_text("utf-8").replace("01:00;1,000;0,000", "01:00;1,000;1,000")
+        path.write_text(text, "utf-8")
+        run("community", "import", folder, path)
+    catch_up(folder, 45)
+    move_clock(JANUARY)
+    apply_after_stop(folder, ClosePeriod("2026-11"), "fuel_unknown")

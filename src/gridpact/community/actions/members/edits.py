@@ -30,7 +30,7 @@ from gridpact.community.facts.timeline import list_undated_entries
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.member_types import Person
 from gridpact.community.members.applications import find_application, set_accepting
-from gridpact.community.members.changes import describe_billing
+from gridpact.community.members.changes import DIRECTION_ADDED, describe_billing
 from gridpact.community.members.directory import find_person, read_people
 from gridpact.community.members.fields import (
     GROUP_FROM,
@@ -327,11 +327,11 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
 
 
 def _list_remarks(update: Update) -> Iterator[Finding]:
-    """Ask about the values that were guessed, unless the members have them already."""
+    """Ask about the remarks on which amounts depend, unless no member changes."""
     for remark in update.remarks:
-        is_guess = isinstance(remark, Problem) and remark.code == VALUE_GUESSED
-        if is_guess and (update.joined or update.changed):
-            yield from list_findings(VALUE_GUESSED, Level.CONFIRM, [remark])
+        code = remark.code if isinstance(remark, Problem) else ""
+        if code in {VALUE_GUESSED, DIRECTION_ADDED} and (update.joined or update.changed):
+            yield from list_findings(code, Level.CONFIRM, [remark])
         else:
             yield from list_findings("member_remark", Level.WARNING, [remark])
 
