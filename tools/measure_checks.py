@@ -32,7 +32,7 @@ from gridpact.community.readings.amounts import (
 from gridpact.community.readings.shapes import check_shapes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     from gridpact.community.readings.amounts import DayTotals
     from gridpact.core.quantize import IntArray
@@ -116,13 +116,13 @@ class Community:
             for name, own in meters.items()
         }
 
-    def select(self, first: int, end: int) -> DayTotals:
-        """Return the true totals of all meters on a range of days."""
+    def select(self, first: int, end: int, names: Iterable[str] = ()) -> DayTotals:
+        """Return the true totals of some meters, or of all, on a range of days."""
         days = [FIRST + timedelta(day) for day in range(max(first, 0), end)]
         return {
             series: {day: by_day[day] for day in days}
-            for totals in self._totals.values()
-            for series, by_day in totals.items()
+            for name in names or self.meters
+            for series, by_day in self._totals[name].items()
             if days
         }
 
@@ -157,11 +157,14 @@ def find_alarms(community: Community, length: int) -> Iterator[tuple[int, str, s
 def plant_faults(
     community: Community, length: int, true_days: int, history_days: int
 ) -> Iterator[tuple[str, bool]]:
-    """Plant each fault and change in each meter every third month; yield whether it is asked."""
-    for first in range(MONTH, community.days - length + 1, 3 * MONTH):
-        stored = community.select(first - history_days, first)
-        new = community.select(first, first + length)
-        for name, meter in community.meters.items():
+    """Plant each fault and change in each meter every fourth month; yield whether it is asked."""
+    for first in range(MONTH, community.days - length + 1, 4 * MONTH):
+        names = list(community.meters)
+        for number, (name, meter) in enumerate(community.meters.items()):
+            # Three neighbours are enough to tell the weather, and all would be slow.
+            near = [names[number - back] for back in range(4)]
+            stored = community.select(first - history_days, first, near)
+            new = community.select(first, first + length, near)
             start, end = first + true_days, first + length
             # A fault in a series that is nearly zero moves no money, and cannot be seen.
             active = {side: wh[start:end] for side, wh in meter.items()}

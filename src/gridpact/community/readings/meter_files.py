@@ -117,7 +117,6 @@ def read_member_readings(
             "column 'Richtung' or 'direction' with consumption or generation to the member table"
         )
         raise InputError([Problem(files[0].name, message)])
-    warnings += [item.unit_warning for item in data.formats if item.unit_warning]
     warnings += data.warnings
     if any(rule.values == "total" for item in data.formats for rule in item.profile.columns):
         if divided := _divide_rises(files, members, options, finder):

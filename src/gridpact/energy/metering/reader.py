@@ -71,8 +71,6 @@ class _Choice(NamedTuple):
     basis: Basis
     is_proposed: bool = False
     """Whether the profile comes from detection."""
-    doubt: UndecidedError | None = None
-    """The question whether a detected energy is power, which becomes a warning."""
     is_label_guessed: bool = False
 
 
@@ -224,11 +222,7 @@ def _find_profile(table: Table, options: ReadOptions) -> _Choice:
         proposal = detect_format(table, options)
         basis: Basis = "chosen" if keys else "detected"
         return _Choice(
-            proposal.profile,
-            basis,
-            is_proposed=True,
-            doubt=proposal.doubt,
-            is_label_guessed=proposal.is_label_guessed,
+            proposal.profile, basis, is_proposed=True, is_label_guessed=proposal.is_label_guessed
         )
     profile = apply_settings(known[0], options.settings)
     return _Choice(profile, known[1] if profile == known[0] else "chosen")
@@ -311,7 +305,6 @@ def _place(table: Table, choice: _Choice, options: ReadOptions, policy: DataPoli
         description,
         overrides_unit,
         table_name=table.name,
-        unit_warning=_describe_doubt(table, choice.doubt) if choice.doubt else None,
         time_remarks=tuple(_list_time_remarks(table, choice, options, files[0])),
     )
     return _PlacedTable(table, choice, file_format, problems, layouts, files)
@@ -327,14 +320,6 @@ def _list_time_remarks(
         yield time_remarks.describe_guessed_label(time, file.interval_s)
     if choice.is_proposed and has_guessed_offset(time, select_options(table, options).settings):
         yield time_remarks.describe_guessed_offset(time, options.time_zone)
-
-
-def _describe_doubt(table: Table, doubt: UndecidedError) -> Message:
-    energy, power = (f"--set unit={answer['unit']}" for answer in doubt.answers.values())
-    remedy = verbatim(f"it is read as energy. Add {power} if it is power, or {energy} to confirm")
-    in_browser = Message("it is read as energy, unless you choose a unit under “Reading options”")
-    text = join_messages("; ", doubt.args[0], remedy.in_browser(in_browser))
-    return join_messages(": ", table.name, text)
 
 
 def _describe(

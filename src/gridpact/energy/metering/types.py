@@ -73,9 +73,6 @@ class ReadOptions:
     signed_meters: Collection[str] | None = None
     """Names of a grid operator's meters, whose columns are signed and may be in MW; None for the
     meters of households."""
-    asks_about_power: bool = False
-    """Whether a column such as `consumption` that may hold watts raises a question, or is read as
-    energy with a warning."""
     moves_plants: bool = False
     """Whether modelled plants are moved to the days of the other files."""
     divides_rises: bool = False
@@ -151,8 +148,6 @@ class FileFormat:
     """None for a table."""
     table_name: str = ""
     """The file's name, with the sheet if a workbook has several tables."""
-    unit_warning: Message | None = None
-    """The warning that a column which was taken for energy may hold power."""
     time_remarks: tuple[str, ...] = ()
     """Remarks on times that were counted, which begin with `!`, or guessed, with `?`."""
 

@@ -64,7 +64,6 @@ def survey(
     settings: Mapping[str, str],
     *,
     prefer_sender_zone: bool = False,
-    asks_about_power: bool = False,
 ) -> Survey:
     """Read meter files and generate a scenario that is verified to load them.
 
@@ -72,23 +71,16 @@ def survey(
         folder: future location of the scenario, to which its paths are relative.
         settings: the user's `--set` options.
         prefer_sender_zone: whether a region's zone in the files' profiles replaces `time_zone`.
-        asks_about_power: whether a column that may hold power raises a question, not a warning.
 
     Raises:
         InputError: a file is not a meter file, or the user must supply a setting.
     """
-    options = ReadOptions(
-        time_zone,
-        settings,
-        moves_plants=True,
-        divides_rises=True,
-        asks_about_power=asks_about_power,
-    )
+    options = ReadOptions(time_zone, settings, moves_plants=True, divides_rises=True)
     data = read_meter_files(files, split_settings(options))
     zone, *other_zones = {file_format.profile.time.zone for file_format in data.formats}
     is_regional = "/" in zone and not zone.startswith("Etc/") and not other_zones
     if prefer_sender_zone and is_regional and zone != time_zone and "time_zone" not in settings:
-        return survey(files, folder, zone, settings, asks_about_power=asks_about_power)
+        return survey(files, folder, zone, settings)
     days, day_notes = _choose_days(data, time_zone, settings.get("gaps", "refuse"))
     names, contents = _store_profiles(data.formats)
     policy = {key: settings[key] for key in POLICY_KEYS if key in settings}
@@ -119,7 +111,6 @@ def survey(
     repairs = [warn for warn in profiles.remarks if warn not in notes and IMPLAUSIBLE not in warn]
     findings = (
         *report.truncate_lines([str(file_format.description) for file_format in data.formats]),
-        *report.truncate_lines([f"! {f.unit_warning}" for f in data.formats if f.unit_warning]),
         *report.truncate_lines([f"! {warning}" for warning in data.warnings]),
         *report.truncate_lines(notes),
         *report.truncate_lines(data.moves),

@@ -127,23 +127,20 @@ def _survey_or_draft(
     is_default: bool,
 ) -> Survey:
     """Survey the files, and add a draft of their format to any question or rejection."""
-    from gridpact.apps.cli.interpretations import can_ask
     from gridpact.apps.cli.simulation.format_drafts import write_drafts
     from gridpact.energy.metering.types import ReadOptions
     from gridpact.simulation.scenario.survey import survey
 
-    read = partial(
-        survey, files, folder, time_zone, prefer_sender_zone=is_default, asks_about_power=can_ask()
-    )
+    read = partial(survey, files, folder, time_zone, prefer_sender_zone=is_default)
     try:
         return read(settings)
     except InputError as error:
         error.problems = _unify_remedies(
             error.problems + _find_later_problems(error, read, settings)
         )
-        # A draft leaves every doubt open, also one that a script is only warned of.
-        options = ReadOptions(time_zone, settings, asks_about_power=True)
-        error.problems += write_drafts(error, files, folder, options, command)
+        error.problems += write_drafts(
+            error, files, folder, ReadOptions(time_zone, settings), command
+        )
         raise
 
 

@@ -71,6 +71,8 @@ class Channel:
     """Whether the user's settings gave this channel its role, such as import or export."""
     is_assumed: bool = False
     is_register: bool = False
+    is_energy: bool = False
+    """Whether the values add up to the rise of a register, so that they cannot be power."""
     is_negated: bool = False
     unit: words.Unit | None = None
     reason: str = ""

@@ -50,8 +50,6 @@ class Proposal(NamedTuple):
     profile: FormatProfile
     import_wh: int
     export_wh: int
-    doubt: UndecidedError | None
-    """The question whether the energy is power, if the caller chose not to be asked."""
     is_label_guessed: bool = False
     """Whether only weak evidence says that the times are starts or ends."""
 
@@ -67,7 +65,7 @@ def propose(table: Table, options: ReadOptions) -> FormatProfile:
 
 
 def detect_format(table: Table, options: ReadOptions) -> Proposal:
-    """Return the profile of `propose` with the doubt that remains, or raise its errors."""
+    """Return the profile of `propose` with the energy that it finds, or raise its errors."""
     if has_day_rows(table):
         unpivoted = UnpivotedTable(table, parse_zone(options.time_zone))
         proposal = detect_format(unpivoted, options)
@@ -150,11 +148,8 @@ def _analyse(table: Table, options: ReadOptions) -> Proposal:
         )
         remedy = "if one does, add --set 'columns.NAME=import', or else leave the file out"
         raise reject(table, verbatim(f"{message}; {remedy}").in_browser(message))
-    doubt = None
     if options.signed_meters is None:
-        doubt = infer_units(table, channels, axis.interval_s, settings)
-    if doubt and options.asks_about_power:
-        raise doubt
+        infer_units(table, channels, axis.interval_s, settings)
     registers = all(channel.is_register for channel in used)
     # The profile must not fit a later file whose title or name states another direction or unit.
     titles = [cell for cell in table.preamble if words.role_in(cell) or words.units_in(cell)]
@@ -188,7 +183,7 @@ def _analyse(table: Table, options: ReadOptions) -> Proposal:
         quality=find_quality_codes(axis, layout, settings),
         decimal=layout.decimal,
     )
-    return Proposal(profile, *_sum_energy(used, axis.interval_s), doubt, is_guess)
+    return Proposal(profile, *_sum_energy(used, axis.interval_s), is_guess)
 
 
 def _assign_household_roles(

@@ -146,16 +146,18 @@ def _discard_register_beside_energy(
         return
     amounts = [sum(channel.amount for channel in energies), *(c.amount for c in energies)]
     # The two may differ in unit: Wh or kWh, and energy or mean power.
-    factors = [
-        scale * hours for scale in (1, 1000, 0.001) for hours in (1, interval_s / SECONDS_PER_HOUR)
-    ]
-    agrees = any(
-        abs(amount * factor - register.rise) <= REGISTER_TOLERANCE * register.rise
-        for amount in amounts
-        for factor in factors
+    as_energy, as_power = (
+        any(
+            abs(amount * scale * hours - register.rise) <= REGISTER_TOLERANCE * register.rise
+            for amount in amounts
+            for scale in (1, 1000, 0.001)
+        )
+        for hours in (1, interval_s / SECONDS_PER_HOUR)
     )
+    for channel in energies:
+        channel.is_energy |= as_energy and not as_power
     is_sparse = register.readings * 2 < max(channel.readings for channel in energies)
-    if not (agrees or is_sparse or not register.rise):
+    if not (as_energy or as_power or is_sparse or not register.rise):
         raise UndecidedError(
             Message(
                 "the register {register} does not agree with {columns}",

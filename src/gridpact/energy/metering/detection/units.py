@@ -75,17 +75,14 @@ def contradicts_stated_unit(table: Table, profile: FormatProfile) -> bool:
 
 def infer_units(
     table: Table, channels: Sequence[Channel], interval_s: int, settings: Mapping[str, str]
-) -> UndecidedError | None:
+) -> None:
     """Check the stated units, and infer the unit of each used channel that states none.
-
-    Returns:
-        The question whether channels that were taken for energy hold power, if that is plausible.
 
     Raises:
         UndecidedError: no unit or several are plausible, or the stated one is not.
     """
     if "unit" in settings:
-        return None
+        return
     used = in_use(channels)
     _check_stated_units([channel for channel in used if channel.unit], interval_s)
     unknown = [channel for channel in used if channel.unit is None]
@@ -109,31 +106,32 @@ def infer_units(
             raise
         for channel in group:
             channel.unit = unit
-    return _doubt_energy([c for c in unknown if c.unit in _POWER_OF], interval_s)
+    _rule_out_power([c for c in unknown if c.unit in _POWER_OF], interval_s)
 
 
-def _doubt_energy(channels: Sequence[Channel], interval_s: int) -> UndecidedError | None:
-    """Return the question for names such as "consumption", which portals also give to power."""
+def _rule_out_power(channels: Sequence[Channel], interval_s: int) -> None:
+    """Ask for the unit of names such as "consumption", which portals also give to mean power."""
     typical = _list_typical(channels)
     if not typical or not _may_be_power(channels, interval_s):
-        return None
+        return
     energy = typical[0].unit or "wh"
     power = _POWER_OF[energy]
     daily = median(daily_amount(channel, interval_s) for channel in typical)
     if daily * wh_per_unit(power, interval_s) < HOUSEHOLD_WH_A_DAY[0]:
-        return None
+        return
     question = Message(
         "{columns} states no unit, and may be mean power in {power} instead of energy in {energy}",
         columns=list_names(channels),
         power=words.UNIT_NAMES[power],
         energy=words.UNIT_NAMES[energy],
     )
-    return ask_unit(question, energy, power)
+    raise ask_unit(question, energy, power)
 
 
 def _may_be_power(channels: Sequence[Channel], interval_s: int) -> bool:
     return interval_s < SECONDS_PER_HOUR and not any(
-        c.is_register or _POINT_ID.search(c.owner) or c.text in _ONLY_ENERGY for c in channels
+        c.is_register or c.is_energy or _POINT_ID.search(c.owner) or c.text in _ONLY_ENERGY
+        for c in channels
     )
 
 

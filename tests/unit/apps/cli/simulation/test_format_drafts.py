@@ -1,6 +1,5 @@
 """The draft of a format profile: one edit of it must lead to the right reading."""
 
-import re
 import shlex
 import tomllib
 from datetime import UTC, datetime, timedelta
@@ -334,11 +333,10 @@ def test_names_and_cells_stay_text_in_the_draft(tmp_path: Path) -> None:
 
 def test_a_name_does_not_prove_energy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     write_files(tmp_path, per_home("time,consumption", join, 15))
-    warned = call("init", "warned", "--from", "data", cwd=tmp_path)
-    assert warned.code == 0
-    assert re.search(r"(?m)^! ada.csv.*--set unit=w ", warned.out)
-    stated = call("init", "stated", "--from", "data", "--set", "unit=wh", cwd=tmp_path)
-    assert "! ada.csv" not in stated.out
+    stopped = call("init", "stopped", "--from", "data", cwd=tmp_path)
+    assert stopped.code == 2
+    assert not (tmp_path / "stopped" / "scenario.toml").exists()
+    assert call("init", "stated", "--from", "data", "--set", "unit=wh", cwd=tmp_path).code == 0
 
     answers = []
     monkeypatch.setattr("gridpact.apps.cli.interpretations.can_ask", lambda: True)

@@ -55,9 +55,9 @@ def test_a_row_of_units_applies_column_by_column(tmp_path):
 def test_numbered_tariffs_are_one_meter_and_numbered_meters_stay_apart(tmp_path):
     columns = {"Zeit": times(), "Import 1 (low tariff)": kwh(HOME)}
     tariffs = write(tmp_path, columns | {"Import 2 (high tariff)": kwh(OTHER)})
-    assert sums(read(tariffs)) == {"/import": sum(HOME) + sum(OTHER)}
+    assert sums(read(tariffs, {"unit": "kwh"})) == {"/import": sum(HOME) + sum(OTHER)}
     meters = write(tmp_path, columns | {"Import 2 (low tariff)": kwh(OTHER)})
-    assert sorted(sums(read(meters)).values()) == sorted([sum(HOME), sum(OTHER)])
+    assert sorted(sums(read(meters, {"unit": "kwh"})).values()) == sorted([sum(HOME), sum(OTHER)])
 
 
 @pytest.mark.parametrize("order", [1, -1])
@@ -172,6 +172,7 @@ def test_rival_columns_can_be_settled_one_by_one(tmp_path):
             interpretation.settings for interpretation in caught.value.interpretations
         ]
         settings |= choice
+    settings["unit"] = "kwh"
     assert sums(read(path, settings)) == {"/import": sum(HOME), "/export": sum(HOME + OTHER)}
 
 

@@ -148,10 +148,10 @@ CLEAR = {
     ),
     "tariffs that alternate": (
         {
-            "levering_normaal": only(HOME, by_day=True),
-            "levering_laag": only(HOME, by_day=False),
-            "teruglevering_normaal": only(SUN, by_day=True),
-            "teruglevering_laag": only(SUN, by_day=False),
+            "levering_normaal_kwh": only(HOME, by_day=True),
+            "levering_laag_kwh": only(HOME, by_day=False),
+            "teruglevering_normaal_kwh": only(SUN, by_day=True),
+            "teruglevering_laag_kwh": only(SUN, by_day=False),
         },
         PROSUMER,
     ),

@@ -13,7 +13,7 @@ from gridpact.energy.metering.types import AmbiguousFormatError, Flag, ReadOptio
 from gridpact.energy.tables.reader import open_table
 
 OPTIONS = ReadOptions("Europe/Vienna")
-HEADER = "time;Ada Bezug;Ben Bezug"
+HEADER = "time;Ada Energie Bezug;Ben Energie Bezug"
 
 
 def write_day(folder, day, *, divisor=1000, shift_minutes=0):
