@@ -57,9 +57,7 @@ def describe_replacements(
         replaced_parts: the names of members whose part of an incomplete day is replaced, by day.
     """
     replaced = dict(_list_replaced(office, energies))
-    spans = list(_group_by_span(people, energies, replaced))
-    spans += [span for span in spans_of(replaced_parts) if span not in spans]
-    for first, last, names in spans:
+    for first, last, names in _group_by_span(people, energies, replaced, replaced_parts):
         yield Message(
             "The readings of {names} ({days}) differ from the stored ones, and replace them.",
             names=join_names(names),
@@ -73,10 +71,12 @@ def describe_repeated_tables(
     files: Sequence[Path],
     options: ReadOptions,
     energies: Mapping[tuple[str, date], MarkedEnergy],
+    replaced_parts: Mapping[date, list[str]],
 ) -> Iterator[Message]:
     """Name the members and days whose readings are replaced by tables that were imported before."""
     tables = [path for path in files if path not in options.parsed]
-    if not tables or not (replaced := set(dict(_list_replaced(office, energies)))):
+    replaced = set(dict(_list_replaced(office, energies))) if tables else set()
+    if not (replaced or replaced_parts):
         return
     imported = read_imported(office.folder)
     if not (repeated := [path for path in tables if hash_file(path) in imported]):
@@ -88,7 +88,8 @@ def describe_repeated_tables(
             old = read_member_readings(repeated, [item.member for item in people], options)
             updates = find_updates(office, people, old.readings, estimates=True)
             replaced &= set(dict(_list_replaced(office, updates.energies)))
-    for first, last, own in _group_by_span(people, energies, replaced):
+            replaced_parts = updates.replaced_parts
+    for first, last, own in _group_by_span(people, energies, replaced, replaced_parts):
         # The log has no order, so this must also be true when the correction is repeated.
         yield Message(
             "A file that was imported before replaces the stored readings of {names} ({days}), "
@@ -137,12 +138,15 @@ def _group_by_span(
     people: Sequence[Person],
     energies: Mapping[tuple[str, date], MarkedEnergy],
     replaced: Collection[tuple[str, date]],
+    replaced_parts: Mapping[date, list[str]],
 ) -> Iterator[tuple[date, date, list[str]]]:
     """Return the spans of days with replaced metering points, and the names of their members."""
     names, by_day = {item.id: item.member.name for item in people}, defaultdict(list)
     for (member, day), energy in energies.items():
         if any((item.point, day) in replaced for item in energy.points):
             by_day[day].append(names[member])
+    for day, own in replaced_parts.items():
+        by_day[day] += [name for name in own if name not in by_day[day]]
     return spans_of(by_day)
 
 

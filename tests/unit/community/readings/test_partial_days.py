@@ -1,12 +1,13 @@
 """The measured part of an incomplete day is kept, and completes a later import."""
 
 from collections import defaultdict
-from datetime import UTC, date, datetime, timedelta
-from itertools import pairwise
+from datetime import UTC, date, datetime, time, timedelta
+from itertools import pairwise, permutations
 from random import Random
 
 import pytest
 from tests.support.community_folder import ADA, FIRST, SUN, TABLE, TODAY, new_office
+from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, write_report
 
 from gridpact.community.actions.readings.imports.gap_filling import plan_gap_filling
 from gridpact.community.actions.readings.imports.importer import (
@@ -49,9 +50,9 @@ class Series:
         """Write some intervals with times in UTC, `size` of them in each row."""
         lines = [",".join(["start", *points])]
         for row in range(first, end, size):
-            time = datetime.fromtimestamp(self.starts_s[row], UTC).isoformat()
+            start = datetime.fromtimestamp(self.starts_s[row], UTC).isoformat()
             cells = (str(sum(self.wh[point][row : row + size])) for point in points)
-            lines.append(",".join([time, *cells]))
+            lines.append(",".join([start, *cells]))
         path = self.folder / f"part-{len(list(self.folder.glob('part-*')))}.csv"
         path.write_text("\n".join(lines) + "\n")
         return path
@@ -83,8 +84,8 @@ class Series:
         ]
 
 
-def import_file(office, path, *, estimates=False):
-    plan = import_of(office, [path], FORM, estimates=estimates)
+def import_file(office, path, *, estimates=False, form=FORM):
+    plan = import_of(office, [path], form, estimates=estimates)
     office.write(plan.tasks, unlock(office.folder / KEY))
     keep_findings(office, plan)
     return plan
@@ -158,6 +159,33 @@ def test_the_later_of_two_overlapping_files_counts(office: Office, tmp_path, sto
     ]
     assert not plans[1].may_be_cut_off
     assert_measured(office, series, files)
+
+
+def test_a_repeated_file_that_undoes_the_correction_of_a_part_is_named(office: Office, tmp_path):
+    series = Series(tmp_path)
+    first = series.write(0, 12)
+    series.wh[ADA][5] += 1
+    plans = [import_file(office, path) for path in (first, first, series.write(0, 12), first)]
+    assert [len(plan.repeats) for plan in plans] == [0, 0, 0, 1]
+
+
+@pytest.mark.parametrize("order", list(permutations(range(3))), ids=str)
+def test_parts_of_a_report_keep_its_allocation(office: Office, tmp_path, order):
+    def write_part(hour):
+        columns = {
+            (ADA, "Ada", TAKEN): [3.0] * 12,
+            (ADA, "Ada", ALLOCATED): [1.5] * 12,
+            (SUN, "Sun", GIVEN): [2.0] * 12,
+            (SUN, "Sun", SURPLUS): [0.5] * 12,
+        }
+        first = datetime.combine(FIRST, time(hour))
+        return write_report(tmp_path / f"{hour}.xlsx", columns, first, minutes=60)
+
+    files = [(write_part(0), {}), (write_part(12), {}), (Series(tmp_path).write(0, 24), FORM)]
+    for path, form in (files[index] for index in order):
+        import_file(office, path, form=form)
+    (stored,) = energy_of(office, "m1", FIRST).points
+    assert (stored.taken_wh, stored.allocated_wh) == ([3000] * 24, [1500] * 24)
 
 
 def test_parts_with_different_intervals_are_added_up(office: Office, tmp_path):

@@ -116,7 +116,8 @@ class FillGaps(Action[GapFilling, None]):
             text = Message("The last day must not be before the first.")
             raise InputError([Problem("last", text)])
         plan = plan_gap_filling(office, self.first_day, self.last_day)
-        findings = list_findings(
+        findings = list_findings("unusual_amount", Level.CONFIRM, plan.outliers)
+        findings += list_findings(
             "correction", Level.NOTE, (item.describe() for item in plan.changes)
         )
         findings += note_further_corrections(office, plan.tasks)

@@ -75,6 +75,16 @@ def test_a_day_may_be_uploaded_in_two_parts(own, office, tmp_path):
         assert consumption_wh(own) == expected_wh
 
 
+def test_an_unusual_part_raises_a_question_before_it_is_estimated(own, office, tmp_path):
+    path = day_file(tmp_path, DAY)
+    path.write_text("\n".join(path.read_text().replace(";1,000", ";4,000").splitlines()[:-1]))
+    press(office, send_files(office, PATH, path), IMPORT)
+    preview = office.get(f"{PATH}/estimates?month=2026-12")
+    assert 'data-finding="unusual_amount"' in preview.text
+    press(office, preview, "Save estimates")
+    assert consumption_wh(own) == 23 * 4000 + 1000
+
+
 def test_an_uploaded_message_is_not_replaced_by_an_older_one(own, office, tmp_path):
     starts, path = list_starts(DAY), tmp_path / "message.xml"
     for wh, created in ((250, starts[-1]), (200, starts[0])):

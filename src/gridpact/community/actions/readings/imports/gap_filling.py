@@ -11,7 +11,7 @@ from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.ledger_days import energy_of, unsettled_days
 from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
+from gridpact.community.readings.amounts import DayTotals, compare_amounts, sum_ledger, sum_updates
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.register_sums import list_days, read_sums
@@ -21,7 +21,10 @@ from gridpact.community.views.readings.completeness import find_first_day
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from gridpact.community.office import Office, Task
+    from gridpact.core.text.translation import Message
 
 
 class GapFilling(NamedTuple):
@@ -34,6 +37,8 @@ class GapFilling(NamedTuple):
     """Names of members whose readings cannot be estimated, by day."""
     changes: list[Correction]
     tasks: list[Task]
+    outliers: Sequence[Message] = ()
+    """Warnings about unusual amounts. No import has checked the measured parts of these days."""
 
 
 def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFilling:
@@ -77,12 +82,14 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
     settlements = plan_settlement(office, people, due, energies)
     tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
     tasks += get_mode(office).plan_day_billing(tasks) if tasks else []
+    new = {key: energy for key, energy in energies.items() if key not in aligned.stored}
+    totals = sum_updates(office, new)
+    members = [person.member for person in people]
     return GapFilling(
-        sum_updates(
-            office, {key: energies[key] for key in energies.keys() - aligned.stored.keys()}
-        ),
+        totals,
         sorted(incomplete - settlements.waiting.keys()),
         settlements.waiting,
         list(corrections(office, people, tasks)),
         tasks,
+        compare_amounts(members, totals, sum_ledger(office, near=totals)).outliers,
     )

@@ -329,7 +329,11 @@ class _Planner:
             shapes=check_shapes(self.members, totals, history),
             unknown_age=list(describe_unknown_age(office, self.members, plan.formats, energies)),
             replacements=list(replacements) if has_tables else [],
-            repeats=list(describe_repeated_tables(office, self.people, files, options, energies)),
+            repeats=list(
+                describe_repeated_tables(
+                    office, self.people, files, options, energies, updates.replaced_parts
+                )
+            ),
         )
 
     def plan_tasks(self, plan: Import, aligned: AlignedReadings, backlog: Backlog) -> Import:
