@@ -29,5 +29,5 @@ def check_duties(folder: Path, *, is_running: bool) -> Iterator[Finding]:
         remedy = f"Appoint one with `gridpact validator proposal new FOLDER {STANDBY_OPTIONS}`."
         yield Finding("standby", "warning", message, remedy)
     for item in read_overdue_work(folder)[:_OVERDUE_SHOWN] if is_running else ():
-        remedy = f"Responsible: {item.responsible}; see `gridpact manual running-a-node`."
+        remedy = f"Responsible: {item.responsible}; see `gridpact manual serving`."
         yield Finding("overdue", "warning", f"Overdue: {item.what}.", remedy)

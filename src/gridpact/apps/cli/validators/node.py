@@ -35,7 +35,7 @@ def node(
 
     It reads passphrases from GRIDPACT_PASSPHRASE or a prompt, and logs to standard error. With
     GRIDPACT_METRICS set to PORT or HOST:PORT, a validator serves /metrics and /health there. See
-    `gridpact manual running-a-node` and `gridpact manual validators`.
+    `gridpact manual serving` and `gridpact manual validators`.
 
     Example: `gridpact node sonnfeld`, `gridpact node out/devnet/validator-1`
     """
