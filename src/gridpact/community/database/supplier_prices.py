@@ -12,11 +12,14 @@ from gridpact.community.tariffs.prices import Comparison
 from gridpact.community.tariffs.time_of_day import STEP_S
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
     from datetime import tzinfo
     from pathlib import Path
     from sqlite3 import Connection
 
     from gridpact.ledger.rules.time_of_day import Window
+
+PRICE_KEYS = ("retail", "feed_in")
 
 
 class SupplierPrices(NamedTuple):
@@ -56,6 +59,16 @@ class SupplierPrices(NamedTuple):
         price = self.feed_in_micro_per_kwh if is_sale else self.retail_micro_per_kwh
         return price is not None or bool(self.get_windows(is_sale=is_sale))
 
+    def take_price(self, key: str, other: SupplierPrices) -> SupplierPrices:
+        """Return these prices with the `retail` or `feed_in` price and windows of others."""
+        retail, feed_in = (other, self) if key == "retail" else (self, other)
+        return SupplierPrices(
+            retail.retail_micro_per_kwh,
+            feed_in.feed_in_micro_per_kwh,
+            retail.retail_windows,
+            feed_in.feed_in_windows,
+        )
+
     def to_json(self) -> dict[str, int | str | None]:
         """Return the prices by field name, with the windows as people write them."""
         return {
@@ -78,6 +91,8 @@ class SupplierHistory(NamedTuple):
     """The prices with their first days, in chronological order."""
     serial: int = 0
     """The number of the latest entry; see `OwnPrices.serial`."""
+    carried: tuple[tuple[date, str], ...] = ()
+    """The entries that give only one price, each with the key of the price that it repeats."""
 
     def on(self, day: date) -> SupplierPrices:
         """Return the prices of a day; before the first entry, they are the community's."""
@@ -102,15 +117,23 @@ class SupplierHistory(NamedTuple):
             for day, prices in self.entries
         )
 
-    def insert(self, day: date, prices: SupplierPrices) -> SupplierHistory:
-        """Return the history with other prices from a day until the next entry."""
-        later = (item for item in self.entries if item[0] > day)
-        return self._replace(entries=(*self.replace_from(day, prices).entries, *later))
+    def list_steps(self, key: str) -> dict[date, SupplierPrices]:
+        """Return the entries that give the price `retail` or `feed_in`, by their first days."""
+        return {day: prices for day, prices in self.entries if (day, key) not in self.carried}
 
-    def replace_from(self, day: date, prices: SupplierPrices) -> SupplierHistory:
-        """Return the history with other prices from a day on."""
-        earlier = (item for item in self.entries if item[0] < day)
-        return self._replace(entries=(*earlier, (day, prices)))
+    def replace_steps(self, key: str, steps: Mapping[date, SupplierPrices]) -> SupplierHistory:
+        """Return the history with other steps of one price; the other price stays on every day."""
+        by_key = {name: steps if name == key else self.list_steps(name) for name in PRICE_KEYS}
+        entries, carried = [], []
+        prices = SupplierPrices()
+        for day in sorted({day for own in by_key.values() for day in own}):
+            for name, own in by_key.items():
+                if day in own:
+                    prices = prices.take_price(name, own[day])
+                else:
+                    carried.append((day, name))
+            entries.append((day, prices))
+        return SupplierHistory(tuple(entries), self.serial, tuple(carried))
 
 
 NO_HISTORY = SupplierHistory()
@@ -120,11 +143,12 @@ NO_HISTORY = SupplierHistory()
 def _read_all(db: Connection) -> dict[str, SupplierHistory]:
     histories: dict[str, SupplierHistory] = defaultdict(SupplierHistory)
     rows = db.execute("SELECT * FROM supplier_prices ORDER BY first_day")
-    for member, first_day, retail, feed_in, *texts, serial in rows:
+    for member, first_day, retail, feed_in, *texts, serial, key in rows:
         windows = parse_own_windows(texts[0], "retail"), parse_own_windows(texts[1], "feed_in")
         prices = SupplierPrices(retail, feed_in, *windows)
-        history = histories[member].replace_from(date.fromisoformat(first_day), prices)
-        histories[member] = history._replace(serial=serial)
+        day, earlier = date.fromisoformat(first_day), histories[member]
+        carried = (*earlier.carried, (day, key)) if key else earlier.carried
+        histories[member] = SupplierHistory((*earlier.entries, (day, prices)), serial, carried)
     return dict(histories)
 
 
@@ -142,10 +166,11 @@ def read_supplier_prices(folder: Path) -> defaultdict[str, SupplierPrices]:
 def save_supplier_history(db: Connection, member: str, history: SupplierHistory) -> None:
     """Replace all prices of a member."""
     db.execute("DELETE FROM supplier_prices WHERE member_id = ?", (member,))
+    carried = defaultdict(str, history.carried)
     db.executemany(
-        "INSERT INTO supplier_prices VALUES (?, ?, ?, ?, ?, ?, ?)",
+        "INSERT INTO supplier_prices VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
         (
-            (member, day.isoformat(), *prices.to_json().values(), history.serial)
+            (member, day.isoformat(), *prices.to_json().values(), history.serial, carried[day])
             for day, prices in history.entries
         ),
     )

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import date
 from typing import TYPE_CHECKING, Any
 
 from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
@@ -14,7 +16,11 @@ from gridpact.community.actions.members.supplier_prices import (
     find_first_day,
     parse_windows,
 )
-from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
+from gridpact.community.database.supplier_prices import (
+    PRICE_KEYS,
+    SupplierPrices,
+    read_supplier_history,
+)
 from gridpact.community.tariffs.own_windows import format_own_windows
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
@@ -27,8 +33,6 @@ if TYPE_CHECKING:
     from litestar import Response
 
     from gridpact.community.member_types import Person
-
-_FIELDS = ("retail", "feed_in")
 
 
 def build_supplier_form(context: RequestContext, person: Person) -> Form:
@@ -67,21 +71,40 @@ def list_common_prices(context: RequestContext, day: date) -> dict[str, list[int
 
 def save_supplier_form(request: WebRequest, person: Person, form: Form) -> Message | None:
     """Store the submitted prices and return the confirmation; None if the form has errors."""
-    retail, feed_in = (_read_price_text(form, name) for name in _FIELDS)
-    first_day = form.read_date("first_day")
-    if not form.is_valid:
-        return None
     try:
-        action = SetSupplierPrices.from_texts(person.id, retail, feed_in, first_day)
-        return perform(request, action).summary
+        action = _read_action(get_context(request), person, form)
+        return perform(request, action).summary if action else None
     except InputError as error:
-        fields = {name: name for name in _FIELDS}
-        for name in _FIELDS:
+        fields = {name: name for name in PRICE_KEYS}
+        for name in PRICE_KEYS:
             windows = f"{name}_windows"
             fields[windows] = windows if form.values.get(windows, "").strip() else name
         form.add_problems(error, fields)
     if form.problems and get_context(request).member:  # They may name files on the server.
         form.problems = [Message("This cannot be saved now. Try again later.")]
+    return None
+
+
+def _read_action(context: RequestContext, person: Person, form: Form) -> SetSupplierPrices | None:
+    """Return the action for the changed prices; None if the form has errors."""
+    texts = {name: _read_price_text(form, name) for name in PRICE_KEYS}
+    shown = build_supplier_form(context, person)
+    # The form comes filled in, so a field that is left alone must not rewrite its price's history.
+    changed = {name: text for name, text in texts.items() if text != _read_price_text(shown, name)}
+    retail, feed_in = map((changed or texts).get, PRICE_KEYS)
+    first_day = form.read_date("first_day")
+    if not form.is_valid:
+        return None
+    return SetSupplierPrices.from_texts(person.id, retail, feed_in, first_day)
+
+
+def _ask_first(request: WebRequest, person: Person, form: Form) -> Response[str] | None:
+    """Return the page with the action's question, if it has one that is not answered."""
+    context = get_context(request)
+    with suppress(InputError):  # Saving shows it beside its field.
+        action = _read_action(context, person, form)
+        if action and action.plan(context.community.read().office, context.today).questions:
+            return ask_about_warnings(request, action, request.url.path)
     return None
 
 
@@ -103,6 +126,8 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
     context, form = get_context(request), get_form(request)
     if request.method != "POST":
         form = build_supplier_form(context, person)
+    elif question := _ask_first(request, person, form):
+        return question
     elif confirmation := save_supplier_form(request, person, form):
         # A toast is easy to miss, so the form stays open with its warning.
         has_warning = DefaultQuotes(context.community.read().office).check(person)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.supplier_prices import (
+    PRICE_KEYS,
     SupplierHistory,
     SupplierPrices,
     read_supplier_history,
@@ -46,8 +47,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
-    """Replace the prices of a member's own supplier; None is the community's price.
+    """Change the given prices of a member's own supplier, and keep the other one.
 
+    Without any price or `reset`, it deletes the entry of `first_day`, or else all entries.
     The result is the first day on which they bind in the market, or None if they do not.
     """
 
@@ -61,36 +63,45 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
     """Hours with another price in cents per kWh, such as `22:00-06:00 19; 17:00-21:00 sat 42`."""
     feed_in_windows: str = ""
     first_day: date | None = None
-    """The prices hold from this day until those with a later first day. None means all days.
+    """Each given price holds from this day until its next entry. None means all days.
 
     Prices that apply to trades never change a day that has opened.
     """
+    reset: tuple[str, ...] = ()
+    """The prices, `retail` or `feed_in`, that become the community's unless they are given."""
     name = "supplier-prices"
     title = Message("Supplier's prices")
 
     @classmethod
     def from_texts(
-        cls, member: str, retail: str, feed_in: str, first_day: date | None = None
+        cls, member: str, retail: str | None, feed_in: str | None, first_day: date | None = None
     ) -> SetSupplierPrices:
-        """Read prices in cents per kWh, such as `28.5; 22:00-06:00 19`, or raise InputError."""
-        retail_micro, retail_windows = _split_text(retail, "retail")
-        feed_in_micro, feed_in_windows = _split_text(feed_in, "feed_in")
-        return cls(member, retail_micro, feed_in_micro, retail_windows, feed_in_windows, first_day)
+        """Read prices in cents per kWh, such as `28.5; 22:00-06:00 19`, or raise InputError.
+
+        An empty text is the community's price, and None keeps the stored one.
+        """
+        retail_micro, retail_windows = _split_text(retail or "", "retail")
+        feed_in_micro, feed_in_windows = _split_text(feed_in or "", "feed_in")
+        texts = {"retail": retail, "feed_in": feed_in}
+        reset = tuple(key for key, text in texts.items() if text is not None)
+        prices = retail_micro, feed_in_micro, retail_windows, feed_in_windows
+        return cls(member, *prices, first_day, reset)
 
     def plan(self, office: Office, today: date) -> Plan[tuple[Person, SupplierPrices]]:
         """Find the member, and reject a price that has the wrong unit or lacks the grid's part."""
         person = person_named(read_people(office.folder), self.member, "member")
-        prices = SupplierPrices(
-            self.retail_micro_per_kwh,
-            self.feed_in_micro_per_kwh,
-            parse_windows(self.retail_windows, "retail"),
-            parse_windows(self.feed_in_windows, "feed_in"),
-        )
-        _require_plausible(office, prices, today)
-        _require_usable_windows(office, person, prices)
-        history = read_supplier_history(office.folder)[person.id]
+        given = self._parse_prices()
+        _require_plausible(office, given, today)
+        stored = read_supplier_history(office.folder)[person.id]
+        first_day = find_first_day(office, person, self.first_day, today)
+        history = self._change_history(stored, first_day)
+        for day, prices in history.entries:
+            if day >= first_day:  # A new price also meets the other one's later windows.
+                _require_usable_windows(office, person, prices)
+        prices = history.on(first_day)
         findings = DefaultQuotes(office).check(person, prices)
-        if find_first_day(office, person, self.first_day, today) == date.min and _is_dated(history):
+        keys = self._list_keys() or PRICE_KEYS
+        if first_day == date.min and any(_is_dated(stored.list_steps(key)) for key in keys):
             text = Message(
                 "These prices have no first day, so they replace the stored prices of all days. "
                 "Give a first day to keep the earlier ones."
@@ -104,14 +115,18 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
     ) -> ActionOutcome[date | None]:
         """Store the prices, and sign the member's record if they bind."""
         office = session.office
-        person, prices = preview
+        person, _ = preview
         if find_binding_day(office, person):
             office.read()  # A day may have opened while somebody typed the passphrase.
         # The database comes first, because after a crash the agents sign what it has.
         first_day = find_first_day(office, person, self.first_day, session.today)
-        history = self._store_prices(office, person, prices, first_day)
-        later = [day for day, _ in history.entries if day > first_day]
+        history = self._store_prices(office, person, first_day)
+        keys = self._list_keys()
+        steps = (day for key in keys or PRICE_KEYS for day in history.list_steps(key))
+        later = sorted(day for day in steps if day > first_day)
         if find_binding_terms(office.view) is None:
+            if self.first_day and not keys:
+                return ActionOutcome(None, Message("The entry of {day} is deleted.", day=first_day))
             return ActionOutcome(None, _describe_comparison(first_day, later))
         if not person.sealed_key:
             text = Message(
@@ -135,20 +150,74 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
             return ActionOutcome(day, text)
         return ActionOutcome(day, Message("The prices hold for all trades from {day} on.", day=day))
 
-    def _store_prices(
-        self, office: Office, person: Person, prices: SupplierPrices, first_day: date
-    ) -> SupplierHistory:
-        history = read_supplier_history(office.folder)[person.id]
-        serial = 1 + max(history.serial, read_record(office.view, person.id).serial)
-        if self.first_day:
-            history = history.insert(first_day, prices)
-        elif first_day == date.min and prices == SupplierPrices():
-            history = SupplierHistory()
-        else:
-            history = history.replace_from(first_day, prices)
+    def _parse_prices(self) -> SupplierPrices:
+        if unknown := [key for key in self.reset if key not in PRICE_KEYS]:
+            text = Message("{value} is no price. Name retail or feed_in.", value=shown(unknown[0]))
+            raise InputError([Problem("reset", text)])
+        return SupplierPrices(
+            self.retail_micro_per_kwh,
+            self.feed_in_micro_per_kwh,
+            parse_windows(self.retail_windows, "retail"),
+            parse_windows(self.feed_in_windows, "feed_in"),
+        )
+
+    def _list_keys(self) -> list[str]:
+        """Return the prices that the action enters; none if it deletes entries."""
+        given = self._parse_prices()
+        return [
+            key
+            for key in PRICE_KEYS
+            if key in self.reset or given.has_price(is_sale=key == "feed_in")
+        ]
+
+    def _change_history(self, history: SupplierHistory, first_day: date) -> SupplierHistory:
+        keys = self._list_keys()
+        if not keys and self.first_day:
+            return _delete_entry(history, self.first_day, first_day)
+        if not keys and first_day == date.min:
+            return SupplierHistory()
+        prices = self._parse_prices()
+        # Windows alone leave the price of the other hours as it is.
+        stored = history.on(first_day if first_day > date.min else date.max)
+        keeps_retail, keeps_feed_in = (key not in self.reset for key in PRICE_KEYS)
+        if self.retail_micro_per_kwh is None and prices.retail_windows and keeps_retail:
+            prices = prices._replace(retail_micro_per_kwh=stored.retail_micro_per_kwh)
+        if self.feed_in_micro_per_kwh is None and prices.feed_in_windows and keeps_feed_in:
+            prices = prices._replace(feed_in_micro_per_kwh=stored.feed_in_micro_per_kwh)
+        for key in keys or PRICE_KEYS:
+            steps = history.list_steps(key)
+            if not self.first_day:
+                steps = {day: step for day, step in steps.items() if day < first_day}
+            history = history.replace_steps(key, steps | {first_day: prices})
+        return history
+
+    def _store_prices(self, office: Office, person: Person, first_day: date) -> SupplierHistory:
+        stored = read_supplier_history(office.folder)[person.id]
+        serial = 1 + max(stored.serial, read_record(office.view, person.id).serial)
+        history = self._change_history(stored, first_day)
         with write_database(office.folder) as db:
             save_supplier_history(db, person.id, history._replace(serial=serial))
         return history
+
+
+def _delete_entry(history: SupplierHistory, day: date, earliest: date) -> SupplierHistory:
+    """Return a history without the entry of a day, which must not be before `earliest`."""
+    if day not in dict(history.entries):
+        text = Message(
+            "No prices begin on this day. `{command}` lists the entries.",
+            command="gridpact community supplier FOLDER MEMBER",
+        )
+        raise InputError([Problem(str(day), text)])
+    if day < earliest:
+        text = Message(
+            "These prices may have applied to trades. Enter others from {day} on.", day=earliest
+        )
+        raise InputError([Problem(str(day), text)])
+    for key in PRICE_KEYS:
+        steps = history.list_steps(key)
+        steps.pop(day, None)
+        history = history.replace_steps(key, steps)
+    return history
 
 
 def find_first_day(office: Office, person: Person, wanted: date | None, today: date) -> date:
@@ -158,13 +227,13 @@ def find_first_day(office: Office, person: Person, wanted: date | None, today: d
         if person.sealed_key:
             return max(wanted or date.min, next_day)
         # The member may have traded with its stored prices before it took over its key.
-        if _is_dated(read_supplier_history(office.folder)[person.id]):
+        if _is_dated(dict(read_supplier_history(office.folder)[person.id].entries)):
             return wanted or next_day
     return wanted or date.min
 
 
-def _is_dated(history: SupplierHistory) -> bool:
-    return any(day > date.min for day, _ in history.entries)
+def _is_dated(first_days: Iterable[date]) -> bool:
+    return any(day > date.min for day in first_days)
 
 
 def _describe_comparison(first_day: date, later: Sequence[date]) -> Message:

@@ -1,14 +1,20 @@
 """The first day and the windows of a supplier's prices in a sharing community."""
 
 import json
+import sqlite3
+from contextlib import closing
 from datetime import UTC, date, datetime
+from pathlib import Path
 
+import lxml.html
 import pytest
 from tests.support.community_folder import TODAY, new_office
 from tests.support.trading_community import run
 from tests.unit.apps.web.member.member_client import browse, read_form
 
+from gridpact import Community
 from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
+from gridpact.community.database import migrations
 from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.tariffs.own_windows import parse_own_windows
 from gridpact.community.tariffs.prices import Comparison
@@ -41,12 +47,79 @@ def test_a_dated_price_keeps_the_other_days_and_the_other_price(office):
         (date.min, 300_000, None),
         (MARCH, 300_000, 70_000),
         (APRIL, 300_000, 50_000),
-        (MAY, 250_000, 70_000),
+        (MAY, 250_000, 50_000),
     ]
     assert enter(office, "--from", APRIL)["feed_in_micro_per_kwh"] == 50_000
-    (finding,) = enter(office, "--retail", 28)["findings"]
-    assert finding["code"] == "supplier_prices_replaced"
-    assert list_entries(office) == [(date.min, 280_000, 70_000)]
+
+
+@pytest.mark.parametrize("front_end", ["command", "python", "form"])
+def test_a_price_without_a_day_keeps_the_other_prices_history(office, front_end):
+    enter(office, "--retail", 40)
+    enter(office, "--retail", 20, "--retail-windows", "10:00-16:00 14,5", "--from", MAY)
+    if front_end == "command":
+        assert enter(office, "--feed-in", 6)["findings"] == []
+    elif front_end == "python":
+        Community(office.folder).apply(SetSupplierPrices("m1", feed_in_micro_per_kwh=60_000))
+    else:
+        with browse(office.folder) as client:
+            fields = read_form(client.get("/me/supplier"), "supplier")
+            client.post("/me/supplier", data=fields | {"feed_in": "6", "first_day": ""})
+    assert list_entries(office) == [(date.min, 400_000, 60_000), (MAY, 200_000, 60_000)]
+    assert enter(office)["retail_windows"] == "10:00-16:00 14.5"
+
+
+def test_replacing_a_dated_price_on_all_days_is_a_question(office):
+    enter(office, "--retail", 25, "--from", MAY)
+    (finding,) = SetSupplierPrices("m1", 280_000).plan(office, TODAY).findings
+    assert finding.code == "supplier_prices_replaced"
+    with browse(office.folder) as client:
+        page = client.post("/me/supplier", data={"retail": "28"})
+        assert list_entries(office) == [(MAY, 250_000, None)]
+        (form,) = lxml.html.fromstring(page.text).xpath("//form[.//*[@name='accepted-warnings']]")
+        client.post("/me/supplier", data=dict(form.form_values()))
+    assert list_entries(office) == [(date.min, 280_000, None)]
+
+
+def test_an_entry_ends_an_earlier_one_even_if_it_changed_nothing_at_first(office):
+    enter(office, "--retail", 30)
+    enter(office, "--retail", 30, "--feed-in", 7, "--from", MAY)
+    enter(office, "--retail", 40, "--from", APRIL)
+    assert list_entries(office)[1:] == [(APRIL, 400_000, None), (MAY, 300_000, 70_000)]
+
+
+def test_clearing_a_day_deletes_its_entry(office):
+    enter(office, "--retail", 30)
+    enter(office, "--retail", 25, "--from", APRIL)
+    enter(office, "--feed-in", 7, "--from", MAY)
+    enter(office, "--clear", "--from", APRIL)
+    expected = [(date.min, 300_000, None), (MAY, 300_000, 70_000)]
+    assert list_entries(office) == expected
+    for action in (SetSupplierPrices("m1", first_day=APRIL), SetSupplierPrices("m1", reset=("x",))):
+        with pytest.raises(InputError):
+            Community(office.folder).apply(action)
+    assert list_entries(office) == expected
+    Community(office.folder).apply(SetSupplierPrices("m1", first_day=MAY, reset=("retail",)))
+    assert list_entries(office)[-1] == (MAY, None, 70_000)
+
+
+def test_an_older_database_counts_the_price_that_changed_as_given():
+    with closing(sqlite3.connect(":memory:")) as db:
+        for path in sorted(Path(migrations.__file__).parent.glob("*.sql")):
+            if path.name == "0011_carried_prices.sql":
+                db.execute("PRAGMA foreign_keys = OFF")
+                db.executemany(
+                    "INSERT INTO supplier_prices VALUES (?, ?, ?, ?, ?, '', 1)",
+                    [
+                        ("m1", "0001-01-01", 30, None, ""),
+                        ("m1", "2026-03-01", 30, 7, ""),
+                        ("m1", "2026-04-01", 30, 7, "10:00-16:00 14"),
+                        ("m1", "2026-05-01", 25, 5, ""),
+                        ("m2", "2026-06-01", 25, 6, ""),
+                    ],
+                )
+            db.executescript(path.read_text("utf-8"))
+        rows = db.execute("SELECT carried FROM supplier_prices ORDER BY first_day")
+        assert [key for (key,) in rows] == ["feed_in", "retail", "feed_in", "", ""]
 
 
 def test_saving_the_form_again_keeps_earlier_prices(office):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from dataclasses import replace
 from datetime import date, datetime
 from functools import partial
 from math import isfinite
@@ -97,7 +96,14 @@ def supplier(
             "opened if they apply to trades.",
         ),
     ] = None,
-    clear: Annotated[bool, typer.Option("--clear", help="Remove the stored prices.")] = False,
+    clear: Annotated[
+        bool,
+        typer.Option(
+            "--clear",
+            help="Delete the stored prices, or only the entry of --from. "
+            "With a new price, the other one becomes the community's.",
+        ),
+    ] = False,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
     accept: Accept = None,
@@ -110,7 +116,11 @@ def supplier(
     """
     from gridpact.community import clock
     from gridpact.community.actions.members.supplier_prices import SetSupplierPrices, find_first_day
-    from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
+    from gridpact.community.database.supplier_prices import (
+        PRICE_KEYS,
+        SupplierPrices,
+        read_supplier_history,
+    )
     from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
 
@@ -119,23 +129,18 @@ def supplier(
     first_day = first.date() if first else None
     day = first_day or date.max
     outcome = None
-    if clear or retail is not None or feed_in is not None or retail_windows or feed_in_windows:
+    has_prices = retail is not None or feed_in is not None or retail_windows or feed_in_windows
+    if clear or has_prices:
         since = find_first_day(runner.office, person, first_day, clock.today(runner.office))
         day = since if since > date.min else date.max
-        # The price that is not given stays as it is on that day.
-        stored = SupplierPrices() if clear else read_supplier_history(folder)[person.id].on(day)
-        texts = format_supplier_prices(stored)
-        action = SetSupplierPrices.from_texts(person.id, **texts, first_day=first_day)
-        if retail is not None:
-            price = _convert_cents(retail, "retail")
-            action = replace(action, retail_micro_per_kwh=price, retail_windows="")
-        if feed_in is not None:
-            price = _convert_cents(feed_in, "feed_in")
-            action = replace(action, feed_in_micro_per_kwh=price, feed_in_windows="")
-        action = replace(
-            action,
-            retail_windows=retail_windows or action.retail_windows,
-            feed_in_windows=feed_in_windows or action.feed_in_windows,
+        action = SetSupplierPrices(
+            person.id,
+            None if retail is None else _convert_cents(retail, "retail"),
+            None if feed_in is None else _convert_cents(feed_in, "feed_in"),
+            retail_windows,
+            feed_in_windows,
+            first_day,
+            reset=PRICE_KEYS if clear and has_prices else (),
         )
         if not (passphrase_file or sys.stdin.isatty()):
             # Released scripts give no passphrase, and must not wait at a prompt.
