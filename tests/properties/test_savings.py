@@ -15,11 +15,16 @@ from zoneinfo import ZoneInfo
 
 import lxml.html
 import pytest
+from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, BEN, SUN, new_office
-from tests.support.searches import cases
+from tests.support.sales_market import market
+from tests.support.searches import cases, seeds
+from tests.support.seller_invoices import import_all
 from tests.support.sepa_office import configure
+from tests.support.tariff_settings import edit_settings
 from tests.support.trading_community import found, run
 from tests.support.trading_invoices import (
+    JANUARY,
     catch_up,
     close_december,
     list_documents,
@@ -28,13 +33,18 @@ from tests.support.trading_invoices import (
 )
 from tests.unit.apps.web.member.member_client import browse, switch_member
 
+from gridpact import Community
+from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.views.energy_history.service import History
 from gridpact.community.views.snapshot import CommunitySource
+from gridpact.community.views.summary.service import MoneyView
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.view import read_ledger
 
+__all__ = ["market"]
 ZONE = ZoneInfo("Europe/Vienna")
 DAYS = [date(2026, 11, number) for number in (28, 29, 30)]
 """Saturday to Monday."""
@@ -93,7 +103,7 @@ class Village:
             office = found(parent, market, *options, table=table)
         self.folder = configure(office, language='"en"', vat=f'"{vat}"').folder
 
-    def enter_tariffs(self):
+    def enter_tariffs(self, *answers):
         """Enter one or two prices for each member; the second has a later first day."""
         rng = self.rng
         for member, tariffs in self.tariffs.items():
@@ -109,7 +119,7 @@ class Village:
                 options = ["--clear", f"{option}-windows", text]
                 options += [option, tariff.cents] if is_flat else []
                 options += ["--from", first_day] if first_day else []
-                run("community", "supplier", self.folder, member, *options)
+                run("community", "supplier", self.folder, member, *options, *answers)
                 if first_day is None:
                     tariffs.clear()
                 tariffs.append(tariff)
@@ -179,7 +189,7 @@ class Village:
         exchanges = self.list_exchanges(member).items()
         elsewhere = sum(wh * self.get_cents_elsewhere(member, *time) for time, wh in exchanges)
         documents = list_documents(self.folder, member)
-        return float(elsewhere / 1000 - sum(item.sign * item.total_cents for item in documents))
+        return float(elsewhere / 1000 - sum(item.sign * item.owed_cents for item in documents))
 
     def read_money(self, member, *options):
         text = run("community", "money", self.folder, member, "--json", *options)
@@ -224,7 +234,7 @@ def test_the_saving_is_the_sum_over_all_intervals(tmp_path, kind, seed):
     village.check_pages()
 
     if kind != "binding":  # Prices that apply to trades never reach into the past.
-        village.enter_tariffs()
+        village.enter_tariffs("--accept", "supplier_prices_replaced")
         village.check_pages()
 
     village.import_days(village.rng.sample(DAYS, 2))
@@ -237,5 +247,77 @@ def test_the_saving_is_the_sum_over_all_intervals(tmp_path, kind, seed):
         expected = village.compute_saving(member)
         assert village.read_money(member) == pytest.approx(expected, abs=2 * ROUNDING_CENTS)
         stated = [item.saved_cents for item in documents[len(earlier) :]]
-        if None not in stated:  # A document that takes energy back states no saving.
-            assert sum(stated) == village.read_money(member, "--from", "2026-12-01")
+        assert sum(stated) == village.read_money(member, "--from", "2026-12-01")
+
+
+def require_stated_savings(folder, members):
+    """Assert that `money` has each valid document's saving, which it states if it has energy."""
+    money = MoneyView(Office.open(folder))
+    for member in members:
+        documents = list_documents(folder, member)
+        void = {name for item in documents if item.cancels for name in (item.number, item.cancels)}
+        valid = [item for item in documents if item.number not in void]
+        for item in valid:
+            assert money.compare_document(member, item).cents == item.saved_cents
+            assert item.elsewhere_cents is not None or not any(row.is_energy for row in item.lines)
+        assert money.summarize(member).saved_cents == sum(item.saved_cents for item in valid)
+
+
+@pytest.fixture
+def january(monkeypatch):
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    with clock_at(JANUARY):
+        yield
+
+
+def replace_document(folder, document, check):
+    """Cancel a document and replace it, with a check after each step."""
+    key = unlock(folder / KEY)
+    _, period = cancel(Office.open(folder), document.number, key, JANUARY)
+    check()
+    close(Office.open(folder), period, key, JANUARY)
+    check()
+
+
+@cases(
+    ("kind", "seed"),
+    [("sharing", 0), ("sharing", 1), ("auction", 0), ("binding", 0)],
+    [(k, s) for k in KINDS for s in range(2, 6)],
+)
+def test_documents_add_up_to_the_saving_after_corrections(tmp_path, kind, seed, request):
+    village = Village(tmp_path, kind, Random(f"corrected {kind} {seed}"))
+    folder, rng = village.folder, village.rng
+    check = partial(require_stated_savings, folder, POINTS)
+    village.enter_tariffs()
+    village.run_days()
+    close(Office.open(folder), "2026-11", unlock(folder / KEY), date(2026, 12, 3))
+    village.import_days(rng.sample(DAYS, 2))
+    check()  # New readings change no saving before a document bills them.
+    request.getfixturevalue("january")
+    if kind == "sharing":
+        edit_settings(Office.open(folder), shared=rng.randint(13, 20), delivered=rng.randint(5, 9))
+        Community(folder).apply(CorrectPeriod("2026-11", ["prices"]))
+    close_december(folder)
+    check()
+    for member in POINTS:
+        documents = list_documents(folder, member)
+        for document in rng.sample(documents, min(2, len(documents))):
+            replace_document(folder, document, check)
+    for member in POINTS:
+        assert village.read_money(member) == pytest.approx(
+            village.compute_saving(member), abs=2 * ROUNDING_CENTS
+        )
+
+
+@seeds(1, 5)
+def test_invoices_between_members_add_up_to_the_buyers_saving(market, january, seed):
+    folder, rng = market.folder, Random(seed)
+    check = partial(require_stated_savings, folder, ["m2", "m3"])
+    import_all(market, Sol=rng.uniform(0.5, 3), Rosa=rng.uniform(0.5, 3))
+    check()
+    close_december(folder)
+    documents = list_documents(folder, "m3")
+    assert any(item.energy_wh < 0 for item in documents)
+    check()
+    for document in rng.sample(documents, 2):
+        replace_document(folder, document, check)

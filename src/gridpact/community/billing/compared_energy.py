@@ -22,3 +22,6 @@ class ComparedEnergy(NamedTuple):
     net_nano: int = 0
     source: Literal["own", "common"] | None = None
     """Set if the prices are those that the ledger's lines name, and not those of the whole day."""
+    tariff: str = ""
+    """See `ComparedPart`, also for `revalued_nano`."""
+    revalued_nano: int = 0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal
 
+from gridpact.community.invoicing.wording import compile_wording, fill_wording
 from gridpact.core.text.translation import Message
 from gridpact.core.units import floor_divide
 
@@ -18,6 +19,19 @@ VAT_IN_COMPARISON = {
     "invoice": Message("These prices include VAT and are compared with our prices plus VAT."),
     "self_billed": Message("The comparison adds VAT to this price and to ours."),
 }
+_SALE = Message("Compared with {price}, which the grid pays for energy fed in.", price="")
+_BETWEEN_MEMBERS = Message(
+    "Compared with {price} from a supplier, of which {network_fee} for the grid are due here too.",
+    price="",
+    network_fee="",
+)
+_WITH_FEE = Message(
+    "Compared with {price} from your own supplier, "
+    "of which {network_fee} for the grid are due here too.",
+    price="",
+    network_fee="",
+)
+_WITHOUT_FEE = Message("Compared with {price} from a supplier, with all charges.", price="")
 _PRICE_STEP_MICRO = 10
 """People enter prices in such steps. Removing and adding VAT would turn 32 cents into 31.9999."""
 _MEAN_STEP_MICRO = 100
@@ -32,9 +46,9 @@ def note_comparison(
     is_between_members: bool,
 ) -> str:
     """Name the comparison price, or its mean if the document's energy has several."""
+    compared = [part for part in compared if part.energy_wh]
     # A correction may take energy back, and a negative weight could put the mean beyond all prices.
-    parts = [part for part in compared if part.day >= first_day and part.energy_wh > 0]
-    parts = parts or [part for part in compared if part.energy_wh]
+    parts = [part for part in compared if part.day >= first_day and part.energy_wh > 0] or compared
     if not parts:
         return ""
     is_mean = len({_round_prices(kind, [part], _PRICE_STEP_MICRO) for part in compared}) > 1
@@ -44,25 +58,20 @@ def note_comparison(
     if is_mean:
         text = translator.gettext("a mean of {price}", price=text)
     if kind == "self_billed":
-        note = Message("Compared with {price}, which the grid pays for energy fed in.", price=text)
-    elif fee and is_between_members:  # The seller gets a copy, so it is not the buyer's price.
-        note = Message(
-            "Compared with {price} from a supplier, "
-            "of which {network_fee} for the grid are due here too.",
-            price=text,
-            network_fee=format_price(fee),
-        )
-    elif fee:
-        note = Message(
-            "Compared with {price} from your own supplier, "
-            "of which {network_fee} for the grid are due here too.",
-            price=text,
-            network_fee=format_price(fee),
-        )
+        wording = _SALE
+    elif fee:  # A seller gets a copy, so between members it is not the buyer's price.
+        wording = _BETWEEN_MEMBERS if is_between_members else _WITH_FEE
     else:
-        note = Message("Compared with {price} from a supplier, with all charges.", price=text)
+        wording = _WITHOUT_FEE
+    note = fill_wording(wording, {"price": text, "network_fee": format_price(fee)}, translator)
     has_vat = any(part.vat.rate_permille for part in compared)
-    return " ".join(map(translator.render, [note, VAT_IN_COMPARISON[kind]] if has_vat else [note]))
+    return f"{note} {translator.render(VAT_IN_COMPARISON[kind])}" if has_vat else note
+
+
+def is_comparison_note(note: str, translator: Translator) -> bool:
+    """Return whether `note_comparison` has written a note."""
+    wordings = _SALE, _BETWEEN_MEMBERS, _WITH_FEE, _WITHOUT_FEE
+    return any(compile_wording(wording, translator).match(note) for wording in wordings)
 
 
 def _round_prices(kind: str, parts: Sequence[ComparedEnergy], step_micro: int) -> tuple[int, int]:

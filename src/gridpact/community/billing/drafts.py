@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from calendar import monthrange
 from collections import defaultdict
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
@@ -15,12 +15,13 @@ from msgspec import UNSET, UnsetType
 from gridpact.community.billing.compared_energy import ComparedEnergy
 from gridpact.community.billing.comparison_note import note_comparison
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
-from gridpact.community.invoicing.types import Adjustment, ComparedPart, Item
+from gridpact.community.invoicing.shown_rows import round_lines
+from gridpact.community.invoicing.types import Adjustment, ComparedPart, Item, compute_amount_nano
 from gridpact.community.readings.series import FED_IN
 from gridpact.community.tariffs.fees import FeeCharge, charge_whole_months
 from gridpact.community.tariffs.prices import SHARED_CENTS, Comparison, micro_per_kwh
 from gridpact.core.text.translation import Message, Translator
-from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT, floor_divide, money_nano
+from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide, money_nano
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -105,13 +106,12 @@ class Row(NamedTuple):
 
     @property
     def amount_nano(self) -> int:
-        """Quantity times price. A market's row is rounded to cents, so readers can recompute it."""
-        amount_nano = money_nano(self.price_micro, self.quantity_milli)
-        # Grid energy has a row for each corrected day, and their rounding errors would add up.
-        if self.item in (UNSET, "grid-energy"):
-            return amount_nano
-        (cents,) = round_to_cents([abs(amount_nano)])
-        return (cents if amount_nano > 0 else -cents) * NANO_PER_CENT
+        """The amount before the document's rows are rounded together."""
+        return compute_amount_nano(self.to_line())
+
+    def to_line(self) -> Line:
+        """Return the row as a line without an amount."""
+        return Line(**self._asdict(), net_cents=0)
 
 
 def fee_rows(
@@ -202,27 +202,28 @@ class Writer:
         notes: Sequence[str] = (),
     ) -> Document:
         """Write a member's invoice or credit note."""
-        translator, rows = self.translator, _unify_exemptions(rows)
-        cents = round_to_cents([row.amount_nano for row in rows])
-        if cents != [round_to_cents([row.amount_nano])[0] for row in rows]:
-            notes = [*notes, translator.render(SHARED_ROUNDING)]
-        lines = tuple(
-            Line(**row._asdict(), net_cents=net_cents)
-            for row, net_cents in zip(rows, cents, strict=True)
-        )
+        translator = self.translator
+        lines = tuple(row.to_line() for row in _unify_exemptions(rows))
         energy_wh = sum(line.energy_wh for line in lines)
+        # A correction changes the saving also if it takes energy back or only changes its price.
+        is_compared = (
+            energy_wh > 0
+            or any(part.revalued_nano for part in compared)
+            or any(
+                line.is_energy and (line.first_day or self.first_day) < self.first_day
+                for line in lines
+            )
+        )
         comparison = note_comparison(
             kind, compared, self.first_day, translator, is_between_members=self.is_between_members
         )
-        if comparison and energy_wh > 0:
-            notes = [*notes, comparison]
         own = [(part.energy_wh, part.prices) for part in compared if part.day >= self.first_day]
         fee = average_network_fee(own) if kind == "invoice" else 0
         collects = kind == "invoice" and self.sepa and self.community.creditor_id
         has_other_holder = self.account_holder not in ("", self.community.name)
         pair = (self.community, member.party)
         seller, buyer = pair if kind == "invoice" else pair[::-1]
-        return Document(
+        draft = Document(
             number="",
             kind=kind,
             issued=self.issued,
@@ -241,11 +242,10 @@ class Writer:
                 )
             ),
             lines=lines,
-            notes=tuple(notes),
             reference="",
             mandate=member.mandate if collects else None,
             days=tuple(days) if energy_wh else (),
-            elsewhere_cents=price_elsewhere(kind, compared) if energy_wh > 0 else None,
+            elsewhere_cents=price_elsewhere(kind, compared) if is_compared else None,
             language=translator.language,
             non_sepa_currency=UNSET if self.sepa else translator.currency,
             rehearsal=self.is_rehearsal or UNSET,
@@ -253,9 +253,15 @@ class Writer:
             qr_iban=(self.qr_bill and self.qr_iban) or UNSET,
             payout_file=self.payout_file or UNSET,
             community_holder=self.account_holder if has_other_holder else UNSET,
-            network_fee_micro_per_kwh=fee if energy_wh > 0 else UNSET,
+            network_fee_micro_per_kwh=fee if is_compared else UNSET,
             compared_parts=self._sum_parts(compared) if _has_slot_prices(compared) else UNSET,
         )
+        lines, has_shifted_cents = round_lines(draft)
+        if has_shifted_cents:
+            notes = [*notes, translator.render(SHARED_ROUNDING)]
+        if comparison and is_compared:
+            notes = [*notes, comparison]
+        return replace(draft, lines=lines, notes=tuple(notes))
 
     def _sum_parts(self, compared: Sequence[ComparedEnergy]) -> tuple[ComparedPart, ...]:
         """Add up the energy with the same prices and VAT; corrections and months stay apart."""
@@ -295,6 +301,7 @@ def price_elsewhere(kind: Kind, compared: Sequence[ComparedEnergy]) -> int:
     total_nano = 0
     for part in compared:
         amount_nano = money_nano(part.prices.get_price(delivered=delivered), part.energy_wh)
+        amount_nano += part.revalued_nano
         if delivered:  # The grid pays the same VAT, whereas retail prices include theirs.
             amount_nano += floor_divide(amount_nano * part.vat.rate_permille, 1000)
         total_nano += amount_nano

@@ -238,7 +238,7 @@ def _state_figures(document: Document, translator: Translator) -> Iterator[Messa
         return
     if (saved_cents := document.saved_cents) is not None:
         yield _state_saving(document, saved_cents, translator)
-        if any(map(document.is_correction, document.lines)):
+        if document.revalued_days or any(map(document.is_correction, document.lines)):
             yield Message("This includes the corrections.")
         if document.other_saved_cents:
             total_cents = saved_cents + document.other_saved_cents

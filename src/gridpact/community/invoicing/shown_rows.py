@@ -11,7 +11,13 @@ from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from gridpact.community.invoicing.types import Line, Vat
+from gridpact.community.invoicing.types import (
+    Line,
+    Vat,
+    compute_amount_nano,
+    round_to_cents,
+    split_cents,
+)
 from gridpact.community.invoicing.wording import compile_wording
 from gridpact.core.text.translation import Message, Translator
 from gridpact.core.units import NANO_PER_CENT, floor_divide, money_nano
@@ -59,19 +65,47 @@ class _Part(NamedTuple):
 def list_shown_rows(document: Document) -> list[ShownRow]:
     """Return a document's own rows, followed by those of its correction."""
     translator = Translator(document.language, document.community.country, document.currency)
+    rows, sums = _add_up_corrections(document, translator)
+    return [*rows, *_round_sums(sums, translator)]
+
+
+def round_lines(document: Document) -> tuple[tuple[Line, ...], bool]:
+    """Round each shown row once, and divide its cents among its stored lines.
+
+    Returns:
+        the lines, and whether a row has gained or lost a cent so that all add up to their sum.
+    """
+    translator = Translator(document.language, document.community.country, document.currency)
+    # The sign of an amount decides its row, so the lines need provisional ones.
+    lines = [replace(line, net_cents=_round(line)) for line in document.lines]
+    own, sums = _add_up_corrections(replace(document, lines=tuple(lines), layout=2), translator)
+    # Ties go to the earlier stored line, with or without a correction.
+    rows = sorted([*own, *sums], key=lambda row: row.parts)
+    amounts = [compute_amount_nano(row.line) for row in rows]
+    cents = round_to_cents(amounts)
+    for row, row_cents in zip(rows, cents, strict=True):
+        shares = split_cents(row_cents, [_multiply(lines[position]) for position in row.parts])
+        for position, share in zip(row.parts, shares, strict=True):
+            lines[position] = replace(lines[position], net_cents=share)
+    return tuple(lines), cents != [round_to_cents([amount])[0] for amount in amounts]
+
+
+def has_shifted_cents(rows: Sequence[ShownRow]) -> bool:
+    """Return whether a sum is a cent above or below its rounded quantity times its price."""
+    return any(_is_product(row) and row.line.net_cents != _round(row.line) for row in rows)
+
+
+def _add_up_corrections(
+    document: Document, translator: Translator
+) -> tuple[list[ShownRow], list[ShownRow]]:
+    """Return a document's own rows, and the sums of its correction's lines."""
     rows, parts = [], []
     for position, line in enumerate(document.lines):
         if document.layout and document.is_correction(line):
             parts.append(_parse_part(position, line, translator))
         else:
             rows.append(ShownRow(line, (position,)))
-    sums = [_add_up(group, translator) for group in _group_parts(parts)]
-    return [*rows, *_round_sums(sums, translator)]
-
-
-def has_shifted_cents(rows: Sequence[ShownRow]) -> bool:
-    """Return whether a sum is a cent above or below its rounded quantity times its price."""
-    return any(_is_product(row) and row.line.net_cents != _round(row.line) for row in rows)
+    return rows, [_add_up(group, translator) for group in _group_parts(parts)]
 
 
 def _parse_part(position: int, line: Line, translator: Translator) -> _Part:
@@ -152,8 +186,8 @@ def _add_up(group: Sequence[_Part], translator: Translator) -> ShownRow:
 def _round_sums(rows: Sequence[ShownRow], translator: Translator) -> list[ShownRow]:
     """Make each sum its quantity times its price, without changing the net amount of any VAT rate.
 
-    Each stored line is rounded, so thirty days can add up to several cents too much or too little.
-    These errors nearly cancel out among the rows of a rate. Any rest gets a row of its own.
+    Documents up to release 0.7 rounded each stored line, so thirty days can add up to several cents
+    too much or too little. What does not cancel out among the rows of a rate gets a row of its own.
     """
     rows = list(rows)
     groups: dict[Vat, dict[int, Line]] = defaultdict(dict)

@@ -15,7 +15,7 @@ from typing import Literal
 from msgspec import UNSET, UnsetType
 
 from gridpact.community.invoicing.readings_claim import ReadingsClaim
-from gridpact.core.units import NANO_PER_CENT, floor_divide
+from gridpact.core.units import NANO_PER_CENT, floor_divide, money_nano
 
 Item = Literal[
     "energy", "certificates", "allowances", "grid-energy", "network-fee", "handling-fee", "penalty"
@@ -104,7 +104,7 @@ class Line:
     price_micro: int
     """Net price of one `unit` in millionths of the currency; never negative, unlike quantities."""
     net_cents: int
-    """Amount without VAT, rounded together with the other lines by `round_to_cents`."""
+    """Amount without VAT, rounded together with the document's other lines."""
     vat: Vat
     first_day: date | None = None
     """First day of delivery. If it and `last_day` are None, the document's period applies."""
@@ -214,6 +214,10 @@ class ComparedPart:
     """Whether these are the member's own prices, which bound in the market."""
     community_micro_per_kwh: tuple[int, int, int] | UnsetType = UNSET
     """The community's prices, if the member's replace them only for the comparison."""
+    tariff: str | UnsetType = UNSET
+    """The member's prices by time of day, as entered, if the compared price is their mean."""
+    revalued_nano: int | UnsetType = UNSET
+    """The change in worth of the day's energy on other documents, after new readings."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -357,6 +361,18 @@ class Document:
         if line.adjustment:
             return bool(line.adjustment.period)
         return line.is_on_ledger and (line.first_day or self.first_day) < self.first_day
+
+    @property
+    def revalued_days(self) -> list[date]:
+        """The days of earlier periods whose worth has changed with new readings."""
+        days = (part.first_day for part in self.compared_parts or () if part.revalued_nano)
+        return [day for day in days if day < self.first_day]
+
+    @property
+    def compares_by_day(self) -> bool:
+        """Whether `compared_parts` is set, and none of them adds up several days."""
+        parts = self.compared_parts
+        return bool(parts and all(part.first_day == part.last_day for part in parts))
 
     @property
     def has_several_rates(self) -> bool:
@@ -537,6 +553,15 @@ def _sum_by_vat(lines: Sequence[Line]) -> tuple[VatTotal, ...]:
     )
 
 
+def compute_amount_nano(line: Line) -> int:
+    """Return quantity times price. A market's row is in cents, so readers can recompute it."""
+    amount_nano = money_nano(line.price_micro, line.quantity_milli)
+    if line.item in (UNSET, "grid-energy"):
+        return amount_nano
+    (cents,) = round_to_cents([abs(amount_nano)])
+    return (cents if amount_nano > 0 else -cents) * NANO_PER_CENT
+
+
 def round_to_cents(amounts_nano: Sequence[int]) -> list[int]:
     """Round the lines of a document so that they add up to their rounded sum.
 
@@ -546,8 +571,13 @@ def round_to_cents(amounts_nano: Sequence[int]) -> list[int]:
     >>> round_to_cents([13_340_000, 13_340_000, 13_340_000])  # 1.334 cents each, 4.002 together
     [2, 1, 1]
     """
-    cents = [floor_divide(amount, NANO_PER_CENT) for amount in amounts_nano]
     total = floor_divide(sum(amounts_nano) + NANO_PER_CENT // 2, NANO_PER_CENT)
+    return split_cents(total, amounts_nano)
+
+
+def split_cents(total: int, amounts_nano: Sequence[int]) -> list[int]:
+    """Round amounts by largest remainder to a total that is within a cent of their sum."""
+    cents = [floor_divide(amount, NANO_PER_CENT) for amount in amounts_nano]
     by_remainder = sorted(range(len(cents)), key=lambda i: (-(amounts_nano[i] % NANO_PER_CENT), i))
     for i in by_remainder[: total - sum(cents)]:
         cents[i] += 1

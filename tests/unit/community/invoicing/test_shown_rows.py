@@ -12,7 +12,7 @@ from tests.support.document_rules import broken_rules
 from gridpact.community.invoicing import Line, Vat, round_to_cents
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.pdf import page_of
-from gridpact.community.invoicing.shown_rows import list_shown_rows
+from gridpact.community.invoicing.shown_rows import list_shown_rows, round_lines
 from gridpact.community.invoicing.tax_profile import get_shipped_profile
 from gridpact.community.invoicing.types import Adjustment
 from gridpact.community.views.billing.document_texts import translate_document
@@ -143,6 +143,32 @@ def test_the_sums_keep_the_net_amount_of_each_rate_and_stay_within_a_cent_of_the
             assert abs(line.net_cents * 10**7 - line.quantity_milli * line.price_micro) < 10**7
         rounding_rows += sum(not row.parts for row in rows)
     assert rounding_rows
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_each_shown_row_is_rounded_once(seed):
+    rng = Random(seed)
+    old_micro, new_micro, *energies = (rng.randrange(1000, 200_000) for _ in range(5))
+    market = "Correction of {} 2025: Network fee ({} amount)"
+    draft = make_invoice(
+        make_line("Energy from the community, Midday", energies[2], new_micro, None),
+        *reprice(APRIL, 30, old_micro, new_micro, SMALL, energies[0]),
+        *reprice(MAY, 31, old_micro, new_micro, TAXED, energies[1]),
+        *(
+            make_line(market.format(day, role), wh, old_micro, day, item="network-fee")
+            for day in (APRIL, MAY)
+            for role, wh in (("old", -rng.randrange(9000)), ("new", rng.randrange(9000)))
+        ),
+    )
+    lines, is_shifted = round_lines(draft)
+    rows = list_shown_rows(replace(draft, lines=lines))
+    assert all(row.parts for row in rows)  # A row for rounding has none.
+    for line in (*lines, *(row.line for row in rows)):
+        assert abs(line.net_cents * 10**7 - line.quantity_milli * line.price_micro) < 10**7
+    alone = [(row.line.quantity_milli * row.line.price_micro + 5 * 10**6) // 10**7 for row in rows]
+    shifts = [row.line.net_cents - cents for row, cents in zip(rows, alone, strict=True)]
+    # Rows differ from their own rounding only as far as the total requires.
+    assert (sum(map(abs, shifts)), any(shifts)) == (abs(sum(shifts)), is_shifted)
 
 
 def test_the_rows_are_the_same_in_another_language():

@@ -17,7 +17,7 @@ from gridpact.core.units import NANO_PER_CENT, PERMILLE
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterator, Sequence
     from datetime import date
 
     from gridpact.community.invoicing.types import ComparedPart, Document, Line
@@ -44,11 +44,15 @@ class Supply(NamedTuple):
     """Whether the prices are the member's binding ones, which nothing replaces."""
     is_mean: bool = False
     """Whether the price is a day's mean of prices by time of day."""
+    is_stated: bool = False
+    """Whether it keeps its document's mean, as the member's prices have not changed since."""
+    revalued_nano: int = 0
+    """See `ComparedPart`."""
 
     @property
     def elsewhere_nano(self) -> Fraction | int:
         """The cost without the community, or the revenue before VAT."""
-        return self.energy_wh * self.prices.get_price(delivered=self.is_sale)
+        return self.energy_wh * self.prices.get_price(delivered=self.is_sale) + self.revalued_nano
 
 
 class Comparer(NamedTuple):
@@ -59,12 +63,18 @@ class Comparer(NamedTuple):
     get_sales_rate: Callable[[date], int]
     """Returns the VAT on the member's sales of a day, in permille."""
     prices: Prices
+    stated_days: Collection[date]
+    """The days whose documents were compared with the member's present prices by time of day."""
 
     def compare(self, document: Document, *, is_sale: bool) -> tuple[Saving, list[Supply]]:
         """Return a document's saving, and the supplies on which it rests."""
         lines = tuple(line for line in document.lines if self._counts(document, line))
         parts = document.compared_parts or ()
-        supplies = [_convert_part(part, is_sale=is_sale) for part in parts]
+        stated_days = self.stated_days if document.compares_by_day else ()
+        supplies = [
+            _convert_part(part, is_sale=is_sale, is_stated=part.first_day in stated_days)
+            for part in parts
+        ]
         supplies += (
             supply
             for line in lines
@@ -77,7 +87,7 @@ class Comparer(NamedTuple):
         # An invoice between members states only its buyer's comparison.
         is_stated = not is_changed and is_sale == (document.kind == "self_billed")
         # The member may have withdrawn the prices that the document has used.
-        is_stated &= all(part.community_micro_per_kwh is UNSET for part in parts)
+        is_stated &= not any(part.community_micro_per_kwh or part.tariff for part in parts)
         elsewhere_cents = _sum_elsewhere_cents(supplies)
         if is_stated and document.elsewhere_cents not in (None, elsewhere_cents):
             supplies = _fit_prices(supplies, (document.elsewhere_cents or 0) - elsewhere_cents)
@@ -135,7 +145,7 @@ class Comparer(NamedTuple):
         # The rows of a period overlap, and only their sum is known for each day.
         groups: dict[object, list[Supply]] = defaultdict(list)
         for supply in supplies:
-            if supply.is_own or not supply.energy_wh:
+            if supply.is_own or supply.is_stated or not supply.energy_wh:
                 yield supply
             elif supply.first_day < document.first_day:
                 groups[supply.first_day, supply.last_day].append(supply)
@@ -211,8 +221,10 @@ class Comparer(NamedTuple):
             yield Supply(first, last, is_sale, *amounts, rate_permille, prices)
 
 
-def _convert_part(part: ComparedPart, *, is_sale: bool) -> Supply:
-    prices = part.community_micro_per_kwh or part.prices_micro_per_kwh
+def _convert_part(part: ComparedPart, *, is_sale: bool, is_stated: bool) -> Supply:
+    prices = part.prices_micro_per_kwh
+    if not is_stated:
+        prices = part.community_micro_per_kwh or prices
     return Supply(
         first_day=part.first_day,
         last_day=part.last_day,
@@ -223,6 +235,9 @@ def _convert_part(part: ComparedPart, *, is_sale: bool) -> Supply:
         prices=Comparison(*prices),
         is_by_slot=True,
         is_own=part.is_own,
+        is_mean=is_stated,
+        is_stated=is_stated,
+        revalued_nano=(part.revalued_nano or 0) if is_stated else 0,
     )
 
 

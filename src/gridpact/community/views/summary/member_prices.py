@@ -12,6 +12,7 @@ from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER
 from gridpact.community.tariffs.prices import Comparison
+from gridpact.community.trading.own_prices import format_supplier_prices
 from gridpact.community.views.energy.reader import CacheReader, read_office_terms
 from gridpact.core.errors import InputError
 from gridpact.core.units import PERMILLE
@@ -75,6 +76,13 @@ class MemberPrices:
     def has_entered(self, member: str, day: date, *, is_sale: bool) -> bool:
         """Return whether a member has entered a feed-in price or a retail price for a day."""
         return self.histories[member].on(day).has_price(is_sale=is_sale)
+
+    def name_tariff(self, member: str, day: date, *, is_sale: bool) -> str:
+        """Return a member's feed-in or retail price as entered if it has windows, or else ""."""
+        own = self.histories[member].on(day)
+        if not own.get_windows(is_sale=is_sale):
+            return ""
+        return format_supplier_prices(own)["feed_in" if is_sale else "retail"]
 
     def has_windows(self, member: str, day: date, *, is_sale: bool) -> bool:
         """Return whether a member's feed-in price or retail price depends on the time of day."""

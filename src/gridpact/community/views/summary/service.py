@@ -27,6 +27,7 @@ from gridpact.community.views.summary.documents import (
     sum_corrected_vat_cents,
 )
 from gridpact.community.views.summary.member_prices import MemberPrices
+from gridpact.community.views.summary.stated_days import sum_stated_days
 from gridpact.community.views.summary.types import Accrual, MeanPrice, MoneySummary, Saving
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -51,6 +52,7 @@ class MoneyView:
         self._office = office
         self._prices = MemberPrices(office)
         self._compared: dict[tuple[str, str], tuple[Saving, list[Supply]]] = {}
+        self._get_stated_days = cache(self._find_stated_days)
         self.sum_savings = cache(self._sum_savings)
         """Returns the saving after fees of each member that has a document within a range."""
 
@@ -99,6 +101,8 @@ class MoneyView:
         billed_wh = 0
         for document, _ in self._documents.get(member, ()):
             is_own = any(document.first_day <= day <= document.last_day for day in days)
+            if any(is_own or day in days for day in document.revalued_days):
+                return True
             for line in document.lines:
                 if document.is_correction(line) and (is_own or line.first_day in days):
                     return True
@@ -223,6 +227,7 @@ class MoneyView:
             self._prices,
             partial(self._get_sales_rate, member),
             self._office.settings.prices,
+            self._get_stated_days(member, is_sale),
         )
         saving, supplies = comparer.compare(document, is_sale=is_sale)
         if is_sale and any(line.type == "vat-correction" for line in document.lines):
@@ -238,6 +243,14 @@ class MoneyView:
             saving = replace(saving, fees_cents=fees_cents)
         self._compared[member, document.number] = saving, supplies
         return saving, supplies
+
+    def _find_stated_days(self, member: str, is_sale: bool) -> set[date]:
+        documents = (document for document, _ in self._documents[member] if not document.organiser)
+        return {
+            day
+            for day, stated in sum_stated_days(documents, is_sale=is_sale).items()
+            if stated.tariffs == {self._prices.name_tariff(member, day, is_sale=is_sale)}
+        }
 
     def _compare_day(
         self, member: str, day: date, totals: Totals, supplies: list[Supply]

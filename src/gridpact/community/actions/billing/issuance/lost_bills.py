@@ -7,6 +7,7 @@ their documents have the hashes that are on the ledger.
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import date, datetime
 from functools import partial
@@ -16,6 +17,7 @@ import msgspec
 
 from gridpact.community.actions.billing.issuance.cancellation import draft_cancellation
 from gridpact.community.actions.billing.issuance.close import complete_drafts, draft_bills
+from gridpact.community.actions.billing.issuance.earlier_drafts import convert_bill
 from gridpact.community.actions.billing.issuance.issue import total_nano
 from gridpact.community.actions.billing.issuance.period_facts import plan_facts
 from gridpact.community.actions.billing.issuance.replacements import draft_replacements
@@ -40,13 +42,16 @@ from gridpact.ledger.kernel.key_parts import BillKey
 from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Collection, Sequence
 
     from gridpact.community.database.manual_rows import ManualRow
     from gridpact.community.database.period_facts import PeriodFacts
     from gridpact.community.office import Office
     from gridpact.core.model import BillLine
 
+Form = Callable[[ClosedBill], ClosedBill]
+FORMS: tuple[Form, ...] = (lambda bill: bill, convert_bill)
+"""The functions that give drafts the form of a release, the present one first."""
 CODES_MAX = 200
 """Number of blocks before an issue in which its check code is sought; a preview may be older."""
 
@@ -119,9 +124,11 @@ def find_origins(office: Office, keys: Collection[BillKey]) -> dict[BillKey, Ori
     return origins
 
 
-def draft_lost_bills(office: Office, step: Step, issue_date: date) -> Drafts:
+def draft_lost_bills(office: Office, step: Step, issue_date: date, form: Form) -> Drafts:
     """Draft those bills of a step that the ledger has and the records lack, with their numbers.
 
+    Args:
+        form: one of `FORMS`.
     Raises:
         InputError: a detail that a document needs is missing.
     """
@@ -130,7 +137,7 @@ def draft_lost_bills(office: Office, step: Step, issue_date: date) -> Drafts:
     if step.kind == "cancelled":
         bills, facts = _draft_cancellations(office, step.period, issue_date)
     else:
-        bills, facts = _fit_manual_rows(office, ledger, step, issue_date)
+        bills, facts = _fit_manual_rows(office, ledger, step, issue_date, form)
     lost = {
         key: msgspec.structs.replace(bill, first_number=ledger.unrecorded[key].first_number)
         for bill in bills
@@ -162,7 +169,7 @@ def _draft_cancellations(
 
 
 def _fit_manual_rows(
-    office: Office, ledger: LedgerBills, step: Step, issue_date: date
+    office: Office, ledger: LedgerBills, step: Step, issue_date: date, form: Form
 ) -> tuple[list[ClosedBill], dict[str, PeriodFacts]]:
     """Draft documents without a member's newest manual rows, if that gives the ledger's totals.
 
@@ -174,7 +181,7 @@ def _fit_manual_rows(
         others = {bill.member for bill in own if _has_other_totals(ledger, step.period, bill)}
         return {bill.member for bill in own} - others
 
-    draft = partial(_draft_documents, office, ledger, step, issue_date)
+    draft = partial(_draft_documents, office, ledger, step, issue_date, form)
     waiting = get_mode(office).read_facts().manual_rows
     bills, facts = draft(waiting)
     rows, differing = waiting, {bill.member for bill in bills} - list_fitting(bills)
@@ -192,7 +199,12 @@ def _has_other_totals(ledger: LedgerBills, period: str, bill: ClosedBill) -> boo
 
 
 def _draft_documents(
-    office: Office, ledger: LedgerBills, step: Step, issue_date: date, manual_rows: list[ManualRow]
+    office: Office,
+    ledger: LedgerBills,
+    step: Step,
+    issue_date: date,
+    form: Form,
+    manual_rows: list[ManualRow],
 ) -> tuple[list[ClosedBill], dict[str, PeriodFacts]]:
     period, closed = step.period, read_closed_bills(office)
     rows = OfficeRows(plan_facts(office, period, issue_date))
@@ -202,7 +214,11 @@ def _draft_documents(
             closed[period] = read_bills(office, period)
             earlier = _EarlierLines(store, office, closed)
             draft = partial(draft_replacements, earlier, rows, closed, period, issue_date)
-            bills = _fit_corrections(earlier, draft, partial(_has_other_totals, ledger, period))
+            bills = _fit_corrections(
+                earlier,
+                lambda: list(map(form, draft())),
+                partial(_has_other_totals, ledger, period),
+            )
         else:
             closed.pop(period, None)  # Other members' bills may be recovered already.
             _, last_day = office.settings.days_of(period)
@@ -214,7 +230,7 @@ def _draft_documents(
                 or (".open-" in key.name and ledger.locate(*key) not in ledger.unrecorded)
             }
             index = BillLines(store, office, closed, ignored=later)
-            bills = list(draft_bills(store, index, rows, period, issue_date))
+            bills = list(map(form, draft_bills(store, index, rows, period, issue_date)))
     return bills, rows.facts.changed
 
 

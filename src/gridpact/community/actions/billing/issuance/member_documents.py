@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import date
 from functools import cache, partial
 
@@ -14,7 +14,7 @@ from gridpact.community.billing.compared_energy import ComparedEnergy
 from gridpact.community.billing.comparisons import list_compared_energy
 from gridpact.community.billing.daily_energy import read_days
 from gridpact.community.billing.documents import KINDS, check_draft, make_writer, party_of
-from gridpact.community.billing.drafts import Kind
+from gridpact.community.billing.facts import BillingFacts
 from gridpact.community.billing.market_rows import sum_market_rows
 from gridpact.community.billing.office_rows import OfficeRows
 from gridpact.community.billing.series import Series
@@ -24,9 +24,12 @@ from gridpact.community.member_types import Person
 from gridpact.community.members.identity_hashes import derive_opening
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
+from gridpact.community.tariffs.prices import Comparison
 from gridpact.community.views.summary.member_prices import MemberPrices
+from gridpact.community.views.summary.stated_days import StatedDay, sum_stated_days
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message
+from gridpact.core.units import money_nano
 
 NOT_A_SUPPLY = Message("No VAT: contractual penalties and damages are not payment for a supply.")
 VAT_ALREADY_CORRECTED = Message(
@@ -87,7 +90,9 @@ def documents_of(
         days, messages = read_days(office, person, line_kind, period_days, own_lines, cancelled)
         notes[:0] = map(translator.render, mode.list_notes(person.id, kind, rows, days, messages))
         common = list_compared_energy(settings, own_lines, member.vat_timeline, get_vat)
-        compared = [_apply_entered_price(prices, person.id, part, kind) for part in common]
+        stated = _read_stated_days(office_rows.facts, prices, series)
+        common += _list_shifted_days(office, prices, series, stated, common, get_vat)
+        compared = _apply_entered_prices(prices, series, stated, common)
         document = writer.write(member, kind, rows, days, compared, notes)
         if compared != common:
             document = _record_entered_prices(office, person, document, compared, common)
@@ -101,17 +106,75 @@ def documents_of(
     for document in documents:
         check_draft(document, profile)
     # A replacement is written without the others.
-    return documents if cancelled else _add_other_savings(documents)
+    return documents if cancelled else add_other_savings(documents)
 
 
-def _apply_entered_price(
-    prices: MemberPrices, member: str, part: ComparedEnergy, kind: Kind
-) -> ComparedEnergy:
-    """Return a day's energy at the member's price, as its pages compare it."""
-    is_sale = kind == "self_billed"
-    if part.source == "own" or not prices.has_entered(member, part.day, is_sale=is_sale):
-        return part
-    return part._replace(prices=prices.apply(member, part.day, part.prices, is_sale=is_sale))
+def _read_stated_days(
+    facts: BillingFacts, prices: MemberPrices, series: Series
+) -> dict[date, StatedDay]:
+    """Return the earlier documents' days whose worth only new readings can have changed."""
+    is_sale = series.kind == "self_billed"
+    entries = prices.histories[series.member].entries
+    if not any(own.get_windows(is_sale=is_sale) for _, own in entries):
+        return {}
+    valid = (item.document for item in facts.lines.get(series, ()) if item.is_valid)
+    documents = {document.number: document for document in valid}
+    # Once the member has entered other prices for a day, pages compare all its documents anew.
+    return {
+        day: stated
+        for day, stated in sum_stated_days(documents.values(), is_sale=is_sale).items()
+        if (tariff := prices.name_tariff(series.member, day, is_sale=is_sale))
+        and stated.tariffs <= {tariff}
+    }
+
+
+def _list_shifted_days(
+    office: Office,
+    prices: MemberPrices,
+    series: Series,
+    stated: Mapping[date, StatedDay],
+    billed: Sequence[ComparedEnergy],
+    get_vat: Callable[[date], Vat],
+) -> list[ComparedEnergy]:
+    """Return empty parts for days whose energy has moved to other hours, which bills nothing."""
+    is_sale, parts = series.kind == "self_billed", []
+    for day in sorted(stated.keys() & set(office.open_days()) - {part.day for part in billed}):
+        totals = prices.energy.list_days(series.member, day, day).get(day)
+        present_wh = (totals.sold_wh if is_sale else totals.bought_wh) if totals else 0
+        # Another sum waits for the document that bills the difference.
+        if stated[day].tariffs and present_wh == stated[day].energy_wh:
+            common = office.settings.get_comparison(day)
+            own = prices.apply(series.member, day, common, is_sale=is_sale)
+            if _revalue(stated[day], own, is_sale=is_sale):
+                parts.append(ComparedEnergy(day, 0, common, get_vat(day)))
+    return parts
+
+
+def _apply_entered_prices(
+    prices: MemberPrices,
+    series: Series,
+    stated: Mapping[date, StatedDay],
+    common: Sequence[ComparedEnergy],
+) -> list[ComparedEnergy]:
+    """Return the energy at the member's prices, as its pages compare it."""
+    member, is_sale = series.member, series.kind == "self_billed"
+    pending, compared = dict(stated), []
+    for part in common:
+        if part.source == "own" or not prices.has_entered(member, part.day, is_sale=is_sale):
+            compared.append(part)
+            continue
+        own = prices.apply(member, part.day, part.prices, is_sale=is_sale)
+        tariff = prices.name_tariff(member, part.day, is_sale=is_sale)
+        # A market's day can have several parts, of which the first states the change.
+        revalued_nano = _revalue(pending.pop(part.day, StatedDay()), own, is_sale=is_sale)
+        compared.append(part._replace(prices=own, tariff=tariff, revalued_nano=revalued_nano))
+    return compared
+
+
+def _revalue(stated: StatedDay, prices: Comparison, *, is_sale: bool) -> int:
+    """Return the worth of billed energy at a day's present mean, less the worth already stated."""
+    price_micro = prices.feed_in if is_sale else prices.retail
+    return money_nano(price_micro, stated.energy_wh) - stated.worth_nano
 
 
 def _record_entered_prices(
@@ -131,7 +194,9 @@ def _record_entered_prices(
             rate_permille=part.vat.rate_permille,
             prices_micro_per_kwh=part.prices[:],
             is_own=part.source == "own",
-            community_micro_per_kwh=other.prices[:] if other != part else UNSET,
+            community_micro_per_kwh=other.prices[:] if other.prices != part.prices else UNSET,
+            tariff=part.tariff or UNSET,
+            revalued_nano=part.revalued_nano or UNSET,
         )
         for part, other in zip(compared, common, strict=True)
     )
@@ -141,7 +206,7 @@ def _record_entered_prices(
     return dataclasses.replace(document, compared_parts=parts, blinding=blinding)
 
 
-def _add_other_savings(documents: list[Document]) -> list[Document]:
+def add_other_savings(documents: list[Document]) -> list[Document]:
     """Let each document that states a saving also state that of the whole period."""
     savings = [cents for document in documents if (cents := document.saved_cents) is not None]
     if len(savings) < len(documents):

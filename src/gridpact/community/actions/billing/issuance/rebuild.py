@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community import clock
+from gridpact.community.actions.billing.issuance.earlier_drafts import convert_drafts
 from gridpact.community.actions.billing.issuance.issue import total_nano
 from gridpact.community.actions.billing.issuance.member_documents import documents_of
 from gridpact.community.billing.bill_lines import BillLines
@@ -86,7 +87,7 @@ def _rebuild(
     code = code_of(last[1]) if last else ""
     for ((member, _), entry), proof in zip(issued.items(), proofs, strict=True):
         lines = index.list_invoiced(member, period)
-        drafts = documents_of(office, people[member], period, lines, issue_date)
+        drafts = convert_drafts(documents_of(office, people[member], period, lines, issue_date))
         if list(map(total_nano, drafts)) != [document.total_nano for document in entry.documents]:
             text = Message(
                 "The totals differ from the ledger's. Set fees and VAT in {file} as they were "

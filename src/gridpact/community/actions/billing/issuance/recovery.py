@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache, partial
 from itertools import groupby
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ import msgspec
 
 from gridpact.community.actions.billing.issuance.issue import issue_bills
 from gridpact.community.actions.billing.issuance.lost_bills import (
+    FORMS,
     Drafts,
     Step,
     draft_lost_bills,
@@ -100,24 +102,24 @@ class Recovery:
         office = self._office
         pending = [item for item in keys if item.member not in self._stalled]
         days = self._list_days(pending)
-        drafts: dict[date, Drafts] = {}
+        draft = cache(partial(draft_lost_bills, office, step))
         is_stored = False
         # Only a draft that has the ledger's hash is taken before all dates have been tried.
-        attempts = [(day, False) for day in days or [self._today]] + [(d, True) for d in days]
-        for day, may_accept in attempts:
+        attempts = [(day, form, False) for day in days or [self._today] for form in FORMS]
+        attempts += [(day, FORMS[0], True) for day in days]
+        for day, form, may_accept in attempts:
             if not pending:
                 break
-            if day not in drafts:
-                drafts[day] = draft_lost_bills(office, step, day)
+            drafts = draft(day, form)
             found = {
                 item: documents
                 for item in pending
-                if item in drafts[day].bills
-                and (documents := self._match(item, drafts[day].bills[item], may_accept=may_accept))
+                if item in drafts.bills
+                and (documents := self._match(item, drafts.bills[item], may_accept=may_accept))
                 is not None
             }
             if found:
-                self._store(step, drafts[day], found, key)
+                self._store(step, drafts, found, key)
                 pending, is_stored = [item for item in pending if item not in found], True
         self._stalled.update(item.member for item in pending)
         return is_stored

@@ -6,11 +6,11 @@ from collections import Counter
 from typing import TYPE_CHECKING, get_args
 
 from gridpact.community.billing.bill_items import classify_line, get_day, get_energy_wh, get_purpose
-from gridpact.community.billing.drafts import Row
 from gridpact.community.billing.issue_log import list_unreplaced, name_bill
 from gridpact.community.billing.series import Series
 from gridpact.community.findings import build_stop
-from gridpact.community.invoicing.types import Purpose, round_to_cents
+from gridpact.community.invoicing.shown_rows import round_lines
+from gridpact.community.invoicing.types import Purpose
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT, money_nano
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.community.billing.bill_lines import BillLines
+    from gridpact.community.billing.drafts import Row
     from gridpact.community.billing.office_rows import OfficeRows
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing import Document, Line
@@ -92,11 +93,7 @@ def _compare_with_ledger(
     elif energy_wh := rest_wh["energy"] or rest_wh["grid-energy"]:
         yield Message("The draft differs from the ledger by {energy} Wh.", energy=energy_wh)
     for document in documents:
-        amounts = [
-            Row("", line.quantity_milli, line.price_micro, item=line.item).amount_nano
-            for line in document.lines
-        ]
-        if round_to_cents(amounts) != [line.net_cents for line in document.lines]:
+        if round_lines(document)[0] != document.lines:
             yield Message("An amount on the draft is not its quantity times its price.")
 
 
