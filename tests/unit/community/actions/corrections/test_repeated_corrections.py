@@ -129,7 +129,7 @@ def test_each_day_keeps_its_vat(open_folder, vat, vat_cents):
     end_days_until(open_folder, DAYS[1])
     correct(open_folder, 10, vat=vat)
     untaxed = Community(open_folder).plan(
-        AddManualRow("Ada", -32, "Price", NOVEMBER, has_vat=False), accept=["correction_pending"]
+        AddManualRow("Ada", -32, "Price", NOVEMBER, has_vat=False)
     )
     assert [(finding.code, finding.level) for finding in untaxed.findings] == ADDED
     assert add(open_folder, -32) == REPLACED
