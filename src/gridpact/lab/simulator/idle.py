@@ -16,7 +16,7 @@ from gridpact.consensus.raft import Profile
 from gridpact.consensus.state_machine import Effect, Event, Received, Replica, SetTimer, TimerFired
 from gridpact.lab.simulator.faults import IDLE, Action, Draw
 from gridpact.lab.simulator.host import Host, Violation
-from gridpact.lab.simulator.schedule import Plan, traits_of
+from gridpact.lab.simulator.schedule import ACTIVE_UNITS, Plan, traits_of
 from gridpact.lab.simulator.trial import LIVENESS, PROBES_A_UNIT, Trial
 from gridpact.node.replica.idle_timers import IDLE_AFTER_MS, IdleTimers, has_work
 
@@ -128,6 +128,15 @@ class IdleTrial(Trial):
             if host is not started and not started.links[host.index].cut:
                 self.world.step(host, CONNECTED)
 
+    def _count_live_units(self) -> int:
+        live_units = super()._count_live_units()
+        if self.plan.rules is not None:
+            return live_units
+        # A timeout that doubles with each view can grow as long as the fault period.
+        return max(
+            live_units, live_units * self.plan.active_us // (ACTIVE_UNITS * self.plan.unit_us)
+        )
+
     def _wait_for_recovery(self) -> None:
         healed_us = self.world.now_us
         if not self.subject.must_be_told:  # The others change their leader only for a request.
@@ -138,7 +147,7 @@ class IdleTrial(Trial):
     def _wait_for_leader(self) -> None:
         """Wait, without any request, until there is a leader and each member knows one."""
         world = self.world
-        live_units = traits_of(self.plan.protocol, self.plan.profile).live_units
+        live_units = self._count_live_units()
         for _ in range(live_units * PROBES_A_UNIT):
             world.run(world.now_us + self.plan.unit_us // PROBES_A_UNIT)
             leader = world.leader()

@@ -151,12 +151,16 @@ class Trial:
         min_us = self.plan.unit_us // PROBES_A_UNIT
         world.at(world.now_us + min_us + world.random.randrange(min_us), self._report_overdue)
 
+    def _count_live_units(self) -> int:
+        """Return the time allowed for recovery, in minimum election timeouts."""
+        return traits_of(self.plan.protocol, self.plan.profile).live_units
+
     def _wait_for_recovery(self) -> None:
         """Wait for a leader, a new decision, and all members to have every decision."""
         world, checker = self.world, self.checker
         healed_us = world.now_us
         step_us = self.plan.unit_us // PROBES_A_UNIT
-        live_units = traits_of(self.plan.protocol, self.plan.profile).live_units
+        live_units = self._count_live_units()
         for number in range(1, live_units * PROBES_A_UNIT + 1):
             world.run(healed_us + number * step_us)
             leader = world.leader()
