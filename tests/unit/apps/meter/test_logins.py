@@ -111,13 +111,29 @@ def test_digest_login_survives_new_nonces_and_never_sends_the_password():
     [
         (401, 'Basic realm="digest"', ""),
         (401, 'Digest realm="a", nonce="1", algorithm=SHA-512-256, Basic realm="a"', ""),
+    ],
+)
+def test_basic_challenge_gets_a_basic_login(rejection):
+    with serve(lambda _, sent: READING if sent == BASIC else rejection) as place:
+        assert read(Http(url=f"http://{LOGIN}@{place}/status")) == [5000]
+
+
+@pytest.mark.parametrize(
+    "response",
+    [
+        (429, "", ""),
+        (503, 'Basic realm="a"', ""),
         (403, "", ""),
+        (401, "", ""),
+        (401, 'Bearer realm="a, basic"', ""),
         (200, "", "<h1>Log in</h1>"),
     ],
 )
-def test_basic_login_needs_no_challenge(rejection):
-    with serve(lambda _, sent: READING if sent == BASIC else rejection) as place:
-        assert read(Http(url=f"http://{LOGIN}@{place}/status")) == [5000]
+def test_no_other_response_gets_the_password(response):
+    received = []
+    with serve(lambda _, sent: received.append(sent) or response) as place:
+        assert "Check the user" not in read_error(Http(url=f"http://{LOGIN}@{place}/status"))
+    assert received == [""]
 
 
 @pytest.mark.parametrize("rest", ["", ", x", ", nonce=1, algorithm=X", ', nonce=1, qop="auth-int"'])
@@ -194,7 +210,7 @@ def test_log_store_and_status_show_the_error_but_no_password(tmp_path):
         await asyncio.wait([task])
         return line
 
-    with serve(lambda path, _: (401, "", f"Disabled: {path}")) as place:
+    with serve(lambda path, _: (401, "Basic", f"Disabled: {path}")) as place:
         settings = write_settings(tmp_path, f"http://{LOGIN}@{place}/cm?password=linden")
         line = asyncio.run(run_until_logged())
     stored = (tmp_path / "meter.sqlite").read_bytes().decode("latin-1")

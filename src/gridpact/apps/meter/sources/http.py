@@ -47,13 +47,12 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
         finder = RegisterFinder(self)
         async with httpx.AsyncClient(timeout=TIMEOUT_S, verify=create_tls_context()) as client:
             login = None
-            if "@" in self.url:
-                # Ask without the login first, because a basic one would send the password itself.
-                login = _choose_login(await self._request(client, httpx.Auth()))
             while True:
                 response = await self._request(client, login)
+                if login is None and (login := _choose_login(response)):
+                    continue
                 if not response.is_success:
-                    raise self._create_error(self._describe_status(response))
+                    raise self._create_error(self._describe_status(response, login))
                 registers = finder.find(response.content)
                 if not registers and not registers.question:
                     raise self._create_error(
@@ -68,7 +67,8 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
 
         try:
             with preserve_cancellation():
-                return await client.get(self.url, auth=login)
+                # By default, httpx would send the URL's password itself in a basic login.
+                return await client.get(self.url, auth=login or httpx.Auth())
         except httpx.InvalidURL as error:
             reason = f"`url` in [source] is invalid ({self._quote(str(error))}). {_LOGIN_FORMAT}"
             raise self._create_error(reason) from None  # The error may quote the password.
@@ -80,14 +80,17 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
             reason = f"the address or the device's login method is not supported ({error!r})"
             raise self._create_error(self._quote(reason)) from None
 
-    def _describe_status(self, response: httpx.Response) -> str:
+    def _describe_status(self, response: httpx.Response, login: httpx.Auth | None) -> str:
         import httpx
 
         status = response.status_code
         text = f"the device responds with {status} {httpx.codes.get_reason_phrase(status)}".strip()
         if response.content.strip():
             text += f": {self._quote(response.text)}"
-        if status == httpx.codes.UNAUTHORIZED:
+        is_denied = status in (httpx.codes.UNAUTHORIZED, httpx.codes.FORBIDDEN)
+        if is_denied and response.request.url.userinfo and login is None:
+            text += ". It asks for neither a basic nor a digest login, so the password was not sent"
+        elif status == httpx.codes.UNAUTHORIZED:
             text += f". Check the user and the password in `url`. {_LOGIN_FORMAT}"
         return text
 
@@ -103,10 +106,14 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
 
 
 def _choose_login(response: httpx.Response) -> httpx.Auth | None:
-    """Return a digest login if the device accepts no basic one, which httpx sends by default."""
+    """Return the login for which a response asks, if the URL has one."""
     import httpx
 
-    challenges = response.headers.get("WWW-Authenticate", "").lower()
-    schemes = re.findall(r"(?:^|,)\s*(basic|digest)\b", challenges)
     url = response.request.url
-    return httpx.DigestAuth(url.username, url.password) if set(schemes) == {"digest"} else None
+    if response.status_code != httpx.codes.UNAUTHORIZED or not url.userinfo:
+        return None
+    challenges = re.sub('"[^"]*"', "", response.headers.get("WWW-Authenticate", "").lower())
+    schemes = re.findall(r"(?:^|,)\s*(basic|digest)\b", challenges)
+    if "basic" in schemes:  # A digest challenge beside it may have an algorithm that httpx lacks.
+        return httpx.BasicAuth(url.username, url.password)
+    return httpx.DigestAuth(url.username, url.password) if schemes else None
