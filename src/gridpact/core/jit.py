@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache, cached_property, update_wrapper
 from pathlib import Path
@@ -141,15 +141,21 @@ def jit(signature: str | None = None, **options: Any) -> Callable[[Function], Fu
     """
     import numba
 
+    from gridpact.core.jit_cache import OptionalCache
+
     _install_listener()
     can_cache = os.access(Path(__file__).parent, os.W_OK) or _has_home()
 
     def decorate(function: Function) -> Function:
-        dispatcher: Any
-        try:
-            dispatcher = numba.njit(signature, cache=can_cache, **options)(function)
-        except RuntimeError:  # "no locator available"
-            dispatcher = numba.njit(signature, **options)(function)
+        dispatcher: Any = numba.njit(**options)(function)
+        if dispatcher is function:  # NUMBA_DISABLE_JIT is set.
+            return function
+        if can_cache:
+            with suppress(RuntimeError):  # "no locator available"
+                dispatcher._cache = OptionalCache(function)  # noqa: SLF001 - as `enable_caching` does
+        if signature:
+            dispatcher.compile(signature)
+            dispatcher.disable_compile()
         return cast("Function", dispatcher)
 
     return decorate

@@ -1,6 +1,7 @@
 """Kernels are compiled only for large problems, also where there is no place for a cache."""
 
 import os
+import resource
 from pathlib import Path
 from typing import NoReturn
 
@@ -41,6 +42,34 @@ def test_without_a_place_for_the_cache_a_function_is_compiled_all_the_same():
     with pytest.raises(RuntimeError, match="no locator"):
         numba.njit(cache=True)(names["twice"])
     assert jit()(names["twice"])(21) == 42
+
+
+def triple(number):
+    return 3 * number
+
+
+@pytest.mark.parametrize("signature", [None, "int64(int64)"])
+@pytest.mark.parametrize("suffix", ["nbi", "nbc"])
+def test_a_damaged_cache_is_replaced(monkeypatch, tmp_path, signature, suffix):
+    monkeypatch.setattr(numba.config, "CACHE_DIR", str(tmp_path))
+    jit(signature)(triple)(1)
+    (path,) = tmp_path.rglob(f"*.{suffix}")
+    for content in (b"", path.read_bytes()[:50]):
+        path.write_bytes(content)
+        for hits in (0, 1):
+            compiled = jit(signature)(triple)
+            assert (compiled(14), len(compiled.stats.cache_hits)) == (42, hits)
+
+
+def test_a_cache_without_space_is_skipped(monkeypatch, tmp_path):
+    monkeypatch.setattr(numba.config, "CACHE_DIR", str(tmp_path))
+    limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (2000, limits[1]))  # enough for the index alone
+    try:
+        result = jit()(triple)(14)
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+    assert (result, list(tmp_path.rglob("*.nbc"))) == (42, [])
 
 
 @pytest.mark.parametrize("writable", [True, False])
