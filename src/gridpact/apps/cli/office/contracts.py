@@ -337,9 +337,9 @@ def _parse_number(option: str, text: str) -> int:
 
 
 def _write(path: Path, content: bytes) -> None:
-    from gridpact.core.files import write_atomically
+    from gridpact.core.files import OWNER_ONLY, write_atomically
 
-    write_atomically(path, content)
+    write_atomically(path, content, OWNER_ONLY)
     typer.echo(f"Wrote {path}.")
 
 

@@ -87,7 +87,7 @@ def _install_versions(
         for name in names:
             path = folder / name
             if path.suffix == ".toml" and path.is_file():  # It may have an edit with one typo.
-                shutil.copyfile(path, f"{path}.damaged")
+                shutil.copy(path, f"{path}.damaged")
             if is_database(name):
                 Path(f"{path}-journal").unlink(missing_ok=True)
             path.parent.mkdir(parents=True, exist_ok=True)

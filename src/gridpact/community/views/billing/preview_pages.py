@@ -9,7 +9,7 @@ from gridpact.community.csv_files import csv_bytes
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.invoicing.labels import name_kind
 from gridpact.community.readings.operator_report import DIFFERENCES, Difference
-from gridpact.core.files import free_name
+from gridpact.core.files import OWNER_ONLY, free_name, write_atomically
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.text.html_page import still_document
 from gridpact.core.text.markup import joined, tag
@@ -60,7 +60,7 @@ def write_pages(
     if preview.differences:
         files[DIFFERENCES] = csv_bytes([Difference._fields, *preview.differences])
     for name, data in files.items():
-        (folder / name).write_bytes(data)
+        write_atomically(folder / name, data, OWNER_ONLY)
     return list(files)
 
 

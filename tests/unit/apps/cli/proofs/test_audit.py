@@ -35,6 +35,7 @@ def root(finished_run: Run) -> str:
 def bill(finished_run: Run, tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("proof") / "bill.proof"
     assert call("prove", finished_run.folder, "--bill", "home-1", "-o", path).code == 0
+    assert path.stat().st_mode & 0o777 == 0o600
     return path
 
 

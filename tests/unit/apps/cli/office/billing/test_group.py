@@ -41,6 +41,7 @@ def test_a_preview_replaces_an_earlier_one_only(files: tuple[Path, Path], tmp_pa
     assert first.json["members"][0]["allocated_wh"] > 0
     assert (out / "who-gained.html").exists()
     earlier = set(out.iterdir()) - {out / FILE_LIST}
+    assert {path.stat().st_mode & 0o777 for path in earlier} == {0o600}
     (out / "phone-invoice.pdf").touch()
     assert call(*arguments).code == 0
     assert not earlier & set(out.iterdir())
