@@ -197,7 +197,7 @@ def test_invoices_in_sellers_names_are_proved_and_a_changed_gift_is_not(
     assert len(paths) == 4
     for path in paths.values():
         reason, text = check_file(page, path.read_bytes(), code)
-        assert (reason, "The energy on this document matches" in text) == ("", True)
+        assert (reason, "The energy in this PDF's data matches" in text) == ("", True)
     for old, new, expected in (
         (">8.000<", ">8.001<", "other-quantity"),
         ("-m1-", "-m5-", "forged"),
@@ -401,7 +401,7 @@ def without_a_check(script: str) -> Iterator[tuple[str, str]]:
     for old, new in MUTATIONS.items():
         assert script.count(old) == 1, old
         yield old, script.replace(old, new)
-    for module in ("check.js", "proof.js", "document.js"):
+    for module in ("check.js", "proof.js", "document.js", "xml.js", "sums.js"):
         start = script.index(f'modules["{module}"] =')
         source = script[start:].partition("\nmodules[")[0]
         for match in re.finditer(r"(?<=  )(?:must|readable)\(", source):
@@ -445,9 +445,9 @@ def test_removing_any_check_changes_the_result_for_a_forgery(
 
 
 SHOWN = {
-    1: ["The energy on this document matches", "Invoice 2026-0001", "30.30\N{NO-BREAK SPACE}€"],
+    1: ["The energy in this PDF's data matches", "Invoice 2026-0001", "30.30\N{NO-BREAK SPACE}€"],
     2: ["The records have no energy", "Invoice 2026-0002", "Sun GmbH", "1.50"],
-    3: ["The energy on this document matches", "Credit note 2026-0003", "Sun GmbH", "24.00"],
+    3: ["The energy in this PDF's data matches", "Credit note 2026-0003", "Sun GmbH", "24.00"],
     4: ["takes back 2026-0001 in full", "Cancellation 2026-0004", "Ada Moser", "in the records"],
     5: ["Not everything is proved", "in place of 2026-0001", "records: 28.80", "proof: -4.80"],
 }
@@ -460,7 +460,8 @@ def test_documents_are_proved_in_words(issued: Invoices, page: Page) -> None:
         result = call("verify", issued.file(number), "--root", issued.code)
         reason, text = check_file(page, issued.file(number).read_bytes(), issued.code)
         assert (result.code, reason) == (0, "")
-        wanted = [*words, "November 2026", *re.findall(r"-?\d+\.\d\d", result.out)]
+        figures = re.findall(r"-?\d+\.\d\d\b|\d+(?=\.000 kWh)", result.out)
+        wanted = [*words, "November 2026", *figures]
         assert [word for word in wanted if word not in text] == []
 
 
@@ -538,7 +539,9 @@ def test_only_the_page_of_a_server_connects_and_only_to_it(
         served.keyboard.type(issued.code.replace(" ", ""))
         assert served.input_value("#code") == issued.code
         served.keyboard.press("Enter")
-        assert "Der Strom auf diesem Dokument stimmt" in served.inner_text("#result:not([hidden])")
+        assert "Der Strom in den Daten dieser PDF-Datei stimmt" in served.inner_text(
+            "#result:not([hidden])"
+        )
         with server({}) as (elsewhere, others):
             assert served.evaluate(fetched, elsewhere) is False
             assert others == []
@@ -556,7 +559,7 @@ def test_the_checker_works_without_web_crypto(issued: Invoices, browser: Browser
     page.goto((issued.home / "check.html").as_uri())
     assert page.evaluate("crypto.subtle === undefined")
     data = issued.file(1).read_bytes()
-    assert "The energy on this document matches" in check_file(page, data, issued.code)[1]
+    assert "The energy in this PDF's data matches" in check_file(page, data, issued.code)[1]
     changed = issued.sent()
     FORGERIES["a_changed_bill"](changed, Random(SEED))
     assert check_file(page, changed.file(), changed.code)[0] == "forged"

@@ -166,7 +166,9 @@ def reprint(pdf, change):
 
 def raise_fee(document):
     *others, fee = document.lines
-    return replace(document, lines=(*others, replace(fee, net_cents=90_200)))
+    return replace(
+        document, lines=(*others, replace(fee, price_micro=902 * 10**6, net_cents=90_200))
+    )
 
 
 def invent_debt(document):
@@ -278,7 +280,7 @@ def test_no_reprint_of_an_invoice_is_confirmed(browser, issued):
     unlisted = ["contradiction", "other-content", "no-attachment"]
     with open_checker(browser, partners["sharing"]) as checker:
         for change, reasons in (
-            (raise_fee, ["never-issued"] * 3),
+            (raise_fee, ["contradiction", "never-issued", "never-issued"]),
             (invent_debt, unlisted),
             (renumber, unlisted),
             (redirect, unlisted),

@@ -293,7 +293,7 @@ def check_invoice(ada: KeyboardUser, check_code: str) -> None:
     ada.page.locator("#drop.filled").wait_for()
     ada.type({"2. The check code": check_code})
     ada.page.keyboard.press("Enter")
-    ada.see("The energy on this document matches")
+    ada.see("The energy in this PDF's data matches")
 
 
 def preview_readings(office: KeyboardUser, path: Path) -> None:

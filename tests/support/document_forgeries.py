@@ -513,5 +513,39 @@ def an_invoice_with_a_document_type(sent: Sent, chance: Random) -> None:
 
 
 @forgery
+def more_energy_for_the_same_amount(sent: Sent, chance: Random) -> None:
+    sent.xml = sent.xml.replace(">240.000<", ">240.001<")
+
+
+@forgery
+def an_unknown_unit(sent: Sent, chance: Random) -> None:
+    sent.xml = sent.xml.replace('unitCode="MON"', 'unitCode="MWH"')
+
+
+@forgery
+def a_higher_amount_due(sent: Sent, chance: Random) -> None:
+    sent.xml = sent.xml.replace("DuePayableAmount>30.30", "DuePayableAmount>930.30")
+
+
+@forgery
+def digits_behind_a_comment(sent: Sent, chance: Random) -> None:
+    sent.xml = sent.xml.replace("DuePayableAmount>30.30", "DuePayableAmount>30.30<!---->9")
+
+
+@forgery
+def a_second_amount_due(sent: Sent, chance: Random) -> None:
+    end = "</ram:DuePayableAmount>"
+    sent.xml = sent.xml.replace(end, f"{end}<ram:DuePayableAmount>930.30{end}")
+
+
+@forgery
+def a_second_e_invoice(sent: Sent, chance: Random) -> None:
+    writer, out = PdfWriter(clone_from=io.BytesIO(sent.file())), io.BytesIO()
+    writer.add_attachment(XML, sent.xml.encode())
+    writer.write(out)
+    sent.whole = out.getvalue()
+
+
+@forgery
 def an_amount_that_is_none(sent: Sent, chance: Random) -> None:
     sent.xml = sent.xml.replace(">28.80<", ">28,80<")

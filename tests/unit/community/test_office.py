@@ -454,11 +454,11 @@ def test_a_document_proves_its_bill_to_whoever_has_the_neighbours_code(office: O
         for text in (code, code[::-1])
     )
     assert good.exit_code == 0
-    assert good.output.splitlines()[2:] == [
+    assert good.output.splitlines()[2:-2] == [
         "2026-0001 of Ada Moser:",
-        "  energy 28.80 + fee 1.50 = 30.30 EUR, as on the document",
+        "  energy 28.80 + fee 1.50 = 30.30 EUR in the PDF's data",
         "the ledger has these amounts, for its member m1 in 2026-11:",
-        "  energy 28.80",
+        "  energy 28.80 for 240.000 kWh",
         "nobody but the office vouches for the readings",
         "any later correction appears on a later document",
     ]

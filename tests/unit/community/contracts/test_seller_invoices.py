@@ -137,7 +137,7 @@ def test_a_gift_shows_its_energy_and_no_account(billed):
 def test_all_documents_pass_en_16931_and_verify_offline(billed):
     for number, document in read_documents(billed).items():
         assert broken_rules(write_xml(document)) == []
-        assert "with the kWh as on the document" in verify(billed, number).out
+        assert f"for {document.energy_wh / 1000:.3f} kWh" in verify(billed, number).out
 
 
 def test_an_invoice_discloses_no_other_seller(billed):
@@ -154,7 +154,7 @@ def test_another_quantity_or_seller_fails_the_proof(billed):
     (gift,) = bill.documents
     more = replace(gift, lines=(replace(gift.lines[0], quantity_milli=8001),))
     with billed.ledger() as store:
-        with pytest.raises(ProofError, match="differs by 1 Wh"):
+        with pytest.raises(ProofError, match=r"differs by 0\.001 kWh"):
             verify_document(store, bill, more)
         with pytest.raises(ProofError, match="another seller's bill"):
             verify_document(store, bill, replace(gift, number="2026-m5-0003"))

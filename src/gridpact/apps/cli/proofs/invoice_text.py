@@ -44,6 +44,11 @@ _NO_LEDGER = (
     "the total and the account are NOT confirmed; only a partner's ledger or page shows them, and "
     "that the bill was complete in that block"
 )
+_PAGE_UNCHECKED = "the printed page is NOT checked, so compare it with these values"
+_UNCHECKED = (
+    "the proof does NOT cover the office's fees, the VAT rates, or the amount due of {due} "
+    "{currency}\n" + _PAGE_UNCHECKED
+)
 _MAYBE_REMOVED = (
     "this may be another member's energy; only a partner's ledger or page shows whether the "
     "document should carry a proof of its recipient"
@@ -84,20 +89,20 @@ def print_verified_invoice(
     )
     data = read_invoice_data(files[XML], entry.currency)
     recipient = compare_recipient(data, entry.statement.key, files.get(RECIPIENT, b""), root)
+    claim = build_document_claim(data, entry.statement.key, files.get(STORED_FORM))
     facts = entry.facts | {"readings": comparison.readings.to_json()}
     facts["recipient"] = {"status": recipient.status, "since_s": recipient.since_s}
     heading, trust = entry.heading, entry.texts if anchor else [_SOME_LEDGER]
     proved = read_proof(proof)
     genesis = genesis_from_bytes(proved.genesis) if proved.genesis else None
     needs_recipient = False
-    claim = None
+    has_ledger = validators is not None and (validators / LEDGER).is_dir()
     confirmed: tuple[str, ...] = ()
     if validators:
-        if (validators / LEDGER).is_dir():
-            claim = build_document_claim(data, entry.statement.key, files.get(STORED_FORM))
         commit = files.get(COMMIT.format(height=record.height), b"")
         last_day = data.parse_last_day()
-        confirmation = confirm_block(validators, record, proved.state, last_day, commit, claim)
+        asked = claim if has_ledger else None
+        confirmation = confirm_block(validators, record, proved.state, last_day, commit, asked)
         needs_recipient = confirmation.needs_recipient
         confirmed = confirmation.confirmed
         facts["trusted"], genesis = confirmation.evidence, genesis or confirmation.genesis
@@ -111,19 +116,22 @@ def print_verified_invoice(
     lacks_recipient = needs_recipient and recipient.status == "unproved"
     if validators and lacks_recipient:
         raise UnconfirmedError(recipient.texts[0])
-    is_partial = lacks_recipient or recipient.status == "changed"
-    is_partial |= validators is not None and not comparison.is_complete
-    if claim and not is_partial:
+    is_partial = lacks_recipient or recipient.status == "changed" or not comparison.is_complete
+    facts["complete"] = not is_partial
+    limit = _UNCHECKED.format(due=data.due, currency=data.currency)
+    if has_ledger and not is_partial:
         is_proved = recipient.status == "confirmed" and bool(parse_seller(entry.statement.key))
         values = describe_values(data, claim, confirmed, comparison, is_seller_proved=is_proved)
         facts |= {"confirmed": values.confirmed, "unconfirmed": values.unconfirmed}
         trust += values.texts
-    if claim:
+        limit = _PAGE_UNCHECKED
+    if has_ledger:
         facts["document"] = Status.ISSUED
     texts = [f"proof {'incomplete' if is_partial else 'ok'}: {heading}", *trust, *comparison.texts]
     if validators or has_partners or recipient.status != "unproved":
         texts += recipient.texts
-    # A forger can call any document a replacement. Calls with a code keep their released result.
+    texts.append(limit)
+    # A forger can call any document a replacement, but a code cannot tell it from an honest one.
     is_unconfirmed = is_partial and validators is not None
     if as_json:
         print_json(facts | {"ok": False, "reason": "\n".join(texts)} if is_unconfirmed else facts)

@@ -81,5 +81,4 @@ def describe_values(
     if unconfirmed:
         texts.append("NOT confirmed, only stated by the office:")
         texts += [f"  {values[name]}" for name in unconfirmed]
-    texts.append("the printed page is not checked, so compare it with these values")
     return ConfirmedValues(list(confirmed), unconfirmed, texts)

@@ -152,8 +152,11 @@ def _verify_pdf(
     as_json: bool,
 ) -> None:
     """Verify and describe a community's document; raise ProofError if it is invalid."""
+    from gridpact.apps.cli.proofs.invoice_text import XML, print_verified_invoice
+
     files = _read_attachments(path)
-    if contracts := [files[name] for name in files if name.endswith(".contract.json")]:
+    contracts = [files[name] for name in files if name.endswith(".contract.json")]
+    if contracts and XML not in files:  # A true contract must not lend its verdict to an invoice.
         from gridpact.apps.cli.proofs.contract_text import print_verified_contract
 
         if not code:
@@ -161,7 +164,6 @@ def _verify_pdf(
             raise InputError([Problem("--parent" if parent else "--validators", text)])
         print_verified_contract(contracts[0], code, as_json=as_json)
         return
-    from gridpact.apps.cli.proofs.invoice_text import XML, print_verified_invoice
     from gridpact.apps.cli.proofs.partner_text import REASONS
     from gridpact.community.views.proofs.issued import Status
     from gridpact.community.views.proofs.trust import DocumentStatusError, UnconfirmedError
@@ -225,10 +227,16 @@ def _read_attachments(path: Path) -> dict[str, bytes]:
     from pypdf import PdfReader
     from pypdf.errors import PyPdfError
 
+    from gridpact.ledger.kernel.proofs import ProofError
+
     try:
-        return {name: copies[0] for name, copies in PdfReader(path).attachments.items()}
+        attachments = dict(PdfReader(path).attachments)
     except PyPdfError as error:
         raise InputError([Problem(str(path), f"cannot be read: {error}")]) from error
+    # An accounting program may read the copy that was not checked.
+    if any(len(copies) > 1 for copies in attachments.values()):
+        raise ProofError("it has two attachments of the same name")
+    return {name: copies[0] for name, copies in attachments.items()}
 
 
 def _verify_decision(data: bytes, home: Path, *, as_json: bool) -> None:

@@ -24,12 +24,12 @@ TEXTS = {
         "same records hold for everybody."
     ),
     "check": Message("Check"),
-    "proved": Message("The energy on this document matches the records"),
+    "proved": Message("The energy in this PDF's data matches the records"),
     "proved_charges": Message(
-        "The energy and any grid or market charges on this document match the records"
+        "The energy and any grid or market charges in this PDF's data match the records"
     ),
     "proved_transfer": Message(
-        "The side payment and any energy on this document match the records"
+        "The side payment and any energy in this PDF's data match the records"
     ),
     "proved_none": Message("The records have no energy for this document either"),
     "partly": Message("Not everything is proved"),
@@ -40,8 +40,8 @@ TEXTS = {
     "penalties": Message("Statement of penalties {number}", number="{number}"),
     "cancellation": Message("Cancellation {number}", number="{number}"),
     "compare": Message(
-        "Compare: does the document that you read also say {total} and {name}? A later document "
-        "may correct it or take it back.",
+        "The printed page is not checked. Compare: does it say {total} and {name}, with the kWh "
+        "and amounts below? A later document may correct it or take it back.",
         total="{total}",
         name="{name}",
     ),
@@ -79,6 +79,7 @@ TEXTS = {
         "cancelled one. Else this one is wrong.",
         amount="{amount}",
     ),
+    "open_quantity": Message("The records have another quantity."),
     "unproved_fee": Message("not in the proof: the office sets them"),
     "unproved_vat": Message("not in the proof: it follows from the law"),
     "total": Message("Total"),
@@ -111,6 +112,7 @@ TEXTS = {
     "limit_account": Message(
         "Whether the account that you pay to is right: compare it with the one on earlier invoices."
     ),
+    "limit_due": Message("Whether the amount due is right. The proof has no payments."),
     "limit_payments": Message("Whether the document has already been paid."),
     "limit_rates": Message("Whether prices and fees are those that you agreed on."),
     "bill_proved": Message("This bill is proved"),
@@ -216,8 +218,8 @@ TEXTS = {
         here="{here}",
         there="{there}",
     ),
-    "other-quantity.title": Message("The energy on this document is wrong"),
-    "other-quantity.text": Message("The records have another number of kWh from this seller."),
+    "other-quantity.title": Message("A quantity on this document is wrong"),
+    "other-quantity.text": Message("The records have another number of kWh or kg."),
     "other-charges.title": Message("The grid or market charges on this document are wrong"),
     "other-charges.text": Message(
         "Certificates, fees and penalties are {here} on the document, and {there} in the records.",
@@ -286,8 +288,8 @@ TEXTS = {
         energy="{energy}",
     ),
     "compare_print": Message(
-        "If your document shows another name, amount or account than this page, do not rely on "
-        "it. Show it to the partner."
+        "The printed page is not checked. If it shows another name, quantity, amount or account "
+        "than this page, do not rely on it. Show it to the partner."
     ),
     "due_unconfirmed": Message("Not confirmed: the amount due"),
     "due_owed": Message("The office states that you owe {amount}.", amount="{amount}"),
@@ -345,7 +347,7 @@ TEXTS = {
     "tell_partner": Message("Show the document to this partner: {partner}.", partner="{partner}"),
     "contradiction.title": Message("This document has been changed"),
     "contradiction.text": Message(
-        "The data in the file disagree on its number, its account or the amount due."
+        "The data in the file disagree on a quantity, an amount, its number or its account."
     ),
     "never-issued.title": Message("This document was not issued with this total"),
     "never-issued.text": Message(
@@ -414,7 +416,7 @@ TEXTS = {
         "It was written from the records of a time when the period was not completely billed."
     ),
     "partly_text": Message(
-        "The records have another amount for energy. See below what may be the reason."
+        "The records have another amount or quantity. See below what may be the reason."
     ),
     "noscript": Message("This page needs JavaScript. It runs on your device alone."),
 }

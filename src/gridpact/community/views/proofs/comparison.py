@@ -17,7 +17,10 @@ from gridpact.community.views.proofs.invoice_data import (
     name_part,
     read_invoice_data,
 )
+from gridpact.community.views.proofs.quantities import Measure, ProvedLine, find_excess_quantities
 from gridpact.community.views.proofs.readings import ProvedReadings
+from gridpact.community.views.proofs.sums import CENT, require_sums
+from gridpact.core.text.amounts import kwh_text
 from gridpact.ledger.billing.lines import is_transfer
 from gridpact.ledger.kernel.key_parts import parse_bill_key, parse_namespace
 from gridpact.ledger.kernel.proofs import ProofError
@@ -26,7 +29,6 @@ from gridpact.ledger.supply.bills import parse_seller
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
-    from datetime import date
 
     from gridpact.ledger.app.proof_values import Statement
 
@@ -48,17 +50,16 @@ class _Proved(NamedTuple):
 
     parts: dict[str, Decimal]
     energy_wh: int
-    days: list[tuple[str, date]]
-    """Each line's bill and day."""
+    lines: list[ProvedLine]
     transfer: Decimal
     """The part of the energy's amount that is a bargain's transfer, and no sale."""
 
 
 class _Excess(NamedTuple):
-    """The document's amounts less the ledger's, where rounding cannot explain them."""
+    """The document's amounts and quantities less the ledger's, beyond any rounding."""
 
     parts: dict[str, Decimal]
-    energy_wh: Decimal
+    quantities: dict[Measure, Decimal]
 
 
 def compare_with_proof(
@@ -80,8 +81,8 @@ def compare_with_proof(
         is_ledger_known: False if only a check code identifies the ledger.
 
     Raises:
-        ProofError: energy or market charges differ from the bill, its parts do not add up, or it
-            claims more about its readings than the provenance entries show.
+        ProofError: energy or market charges differ from the bill, its numbers do not add up, or
+            it claims more about its readings than the provenance entries show.
     """
     if parse_namespace(statement.key) != "bill":
         raise ProofError(f"the proof is of {statement.key!r}, not of a bill")
@@ -96,10 +97,12 @@ def compare_with_proof(
     bills = {bill.key: bill for bill in (*sources, statement) if bill.key not in entries}
     _require_own_bills(data.number, member, list(bills))
     proved = _sum_bills(data, bills.values())
-    excess = _find_excess(data, proved, has_seller=bool(seller))
+    excess = _find_excess(data, proved)
     if not data.earlier_number:
         _require_equal(data, proved, excess)
-    readings = ProvedReadings(rate_days(proved.days, entries, bill_name))
+    require_sums(data)
+    days = [(item.bill, item.day) for item in proved.lines]
+    readings = ProvedReadings(rate_days(days, entries, bill_name))
     for note in data.readings_notes:
         readings.check_note(note, data.number, is_replacement=bool(data.earlier_number))
 
@@ -107,12 +110,12 @@ def compare_with_proof(
     texts = [
         *_describe_document(data),
         f"the ledger has these amounts, for its member {member} in {period}{source}:",
-        _describe_proved(proved, has_same_energy=bool(seller) and not excess.energy_wh),
+        _describe_proved(proved),
         *_describe_transfer(proved),
         *_describe_excess(data, proved, excess),
         *readings.describe(is_ledger_known=is_ledger_known),
     ]
-    is_complete = not excess.parts and not excess.energy_wh
+    is_complete = not excess.parts and not excess.quantities
     if is_complete:
         texts.append("any later correction appears on a later document")
     return Comparison(texts, is_complete, readings, proved.energy_wh)
@@ -129,7 +132,7 @@ def _sum_bills(data: InvoiceData, bills: Iterable[Statement]) -> _Proved:
     parts = dict.fromkeys(("energy", CHARGES, "corrections"), Decimal(0))
     energy_wh = 0
     transfer_nano = 0
-    days = []
+    lines = []
     purpose = data.purpose
     sign = -1 if data.type_code in INVOICES else 1
     # After a change of the period length, a bill can also hold days of other documents.
@@ -145,20 +148,20 @@ def _sum_bills(data: InvoiceData, bills: Iterable[Statement]) -> _Proved:
             day = f"{get_day(line):%Y%m%d}"
             part = name_part(target[1], is_early=day < data.first_day)
             if day[:6] <= last_month and (has_corrections or day >= data.first_day):
-                days.append((name, get_day(line)))
+                lines.append(ProvedLine(name, get_day(line), part, target[1], line))
                 parts[part] += Decimal(sign * line.amount_nano).scaleb(-9)
                 energy_wh += get_energy_wh(line) if part == "energy" else 0
                 if part == "energy" and is_transfer(line):
                     transfer_nano += line.amount_nano
-    return _Proved(parts, energy_wh, days, Decimal(transfer_nano).scaleb(-9))
+    return _Proved(parts, energy_wh, lines, Decimal(transfer_nano).scaleb(-9))
 
 
-def _find_excess(data: InvoiceData, proved: _Proved, *, has_seller: bool) -> _Excess:
-    tolerance = Decimal(len(data.rows)).scaleb(-2)  # Each row is rounded to cents.
+def _find_excess(data: InvoiceData, proved: _Proved) -> _Excess:
+    # Each row is rounded to cents. The ledger sets a limit, so that empty rows gain nothing.
+    tolerance = min(len(data.rows), len(proved.lines) + 1) * CENT
     differences = {part: data.parts[part] - amount for part, amount in proved.parts.items()}
     parts = {part: amount for part, amount in differences.items() if abs(amount) >= tolerance}
-    # Amounts alone prove nothing about a seller's gift.
-    return _Excess(parts, data.sum_energy_wh() - proved.energy_wh if has_seller else Decimal(0))
+    return _Excess(parts, find_excess_quantities(data.rows, proved.lines))
 
 
 def _require_equal(data: InvoiceData, proved: _Proved, excess: _Excess) -> None:
@@ -168,10 +171,12 @@ def _require_equal(data: InvoiceData, proved: _Proved, excess: _Excess) -> None:
                 f"{subject} on {data.number} is {data.parts[part]:.2f} {data.currency}, "
                 f"but the ledger has {proved.parts[part]:.2f} {data.currency}"
             )
-    if excess.energy_wh:
-        raise ProofError(
-            f"the energy on {data.number} differs by {excess.energy_wh:.0f} Wh from the ledger"
-        )
+    for (part, item, unit), quantity in excess.quantities.items():
+        if part != "corrections":
+            raise ProofError(
+                f"a quantity on {data.number} is not the ledger's: "
+                f"{item} differs by {quantity:.3f} {unit}"
+            )
 
 
 def _describe_document(data: InvoiceData) -> Iterator[str]:
@@ -179,13 +184,16 @@ def _describe_document(data: InvoiceData) -> Iterator[str]:
     relation = f", which {verb} {data.earlier_number}" if data.earlier_number else ""
     yield f"{data.number} of {data.member_name}{relation}:"
     sums = " + ".join(f"{part} {amount}" for part, amount in data.parts.items() if amount)
-    yield f"  {sums or 0} = {data.total} {data.currency}, as on the document".replace("+ -", "- ")
+    yield f"  {sums or 0} = {data.total} {data.currency} in the PDF's data".replace("+ -", "- ")
 
 
-def _describe_proved(proved: _Proved, *, has_same_energy: bool) -> str:
-    sums = " + ".join(f"{part} {amount:.2f}" for part, amount in proved.parts.items() if amount)
-    if has_same_energy:
-        sums = f"{sums or 'nothing to pay'}, with the kWh as on the document"
+def _describe_proved(proved: _Proved) -> str:
+    energy = f" for {kwh_text(proved.energy_wh, 3)} kWh" if proved.energy_wh else ""
+    sums = " + ".join(
+        f"{part} {amount:.2f}{energy if part == 'energy' else ''}"
+        for part, amount in proved.parts.items()
+        if amount or (energy and part == "energy")
+    )
     return f"  {sums or 'no energy'}".replace("+ -", "- ")
 
 
@@ -204,8 +212,8 @@ def _describe_excess(data: InvoiceData, proved: _Proved, excess: _Excess) -> Ite
         )
     for part, amount in excess.parts.items():
         yield f"  {where}: {part} {amount if data.earlier_number else -amount:.2f}"
-    if excess.energy_wh:
-        yield f"  {where}: {excess.energy_wh:.0f} Wh"
+    for (_, item, unit), quantity in excess.quantities.items():
+        yield f"  {where}: {item} {quantity if data.earlier_number else -quantity:.3f} {unit}"
     equal = proved.parts.keys() - excess.parts
     if any(data.parts[part] != round(proved.parts[part], 2) for part in equal):
         yield "  the cents differ because the document rounds each row separately"

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import re
 from datetime import date
-from decimal import Decimal, InvalidOperation
+from decimal import Decimal
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.invoicing.factur_x import UNITS
 from gridpact.community.invoicing.readings_claim import SUBJECT_CODE
 from gridpact.ledger.kernel.proofs import ProofError
 
@@ -19,6 +20,24 @@ INVOICES, CANCELLATIONS = {"380", "381"}, {"381", "261"}
 CHARGES = "grid or market charges"
 """The part of a total that the ledger has for anything but energy between members."""
 _PERIOD = "ApplicableHeaderTradeSettlement/BillingSpecifiedPeriod"
+_TOTALS = "SpecifiedTradeSettlementHeaderMonetarySummation"
+_NUMBER = re.compile(r"-?\d{1,12}(\.\d{1,9})?", re.ASCII)
+_UNITS = {code: unit for unit, code in UNITS.items()}
+
+
+class VatRate(NamedTuple):
+    """A category of VAT, with its rate."""
+
+    category: str
+    percent: Decimal
+
+
+class VatGroup(NamedTuple):
+    """The net amount of the rows with one VAT rate, and the VAT on it."""
+
+    vat: VatRate
+    basis: Decimal
+    amount: Decimal
 
 
 class Row(NamedTuple):
@@ -30,7 +49,10 @@ class Row(NamedTuple):
     part: str
     """The part of the total to which it belongs."""
     amount: Decimal
-    quantity: str
+    quantity: Decimal
+    unit: str
+    price: Decimal
+    vat: VatRate
 
 
 class InvoiceData(NamedTuple):
@@ -47,11 +69,15 @@ class InvoiceData(NamedTuple):
     rows: list[Row]
     parts: dict[str, Decimal]
     """The sums that make up the total."""
+    net_totals: tuple[Decimal, Decimal]
+    """The sum of the rows and the basis of VAT, which are the same on every issued document."""
+    vat_groups: list[VatGroup]
     total: Decimal
+    prepaid: Decimal
     readings_notes: list[str]
     parties: dict[str, tuple[str, str]]
     """The name and IBAN of `buyer` and `seller`; the IBAN is empty unless the XML shows it."""
-    due: str
+    due: Decimal
     reference: str
     payee_iban: str
     has_organiser: bool
@@ -71,14 +97,30 @@ class InvoiceData(NamedTuple):
         except ValueError as error:
             raise ProofError(f"the invoice data cannot be read: {error}") from error
 
-    def sum_energy_wh(self) -> Decimal:
-        """Return the period's energy between members."""
-        quantities = (_parse_amount(row.quantity) for row in self.rows if row.part == "energy")
-        return sum(quantities, Decimal(0)).scaleb(3)
+
+class _NumberReader:
+    """Reads the amounts, quantities and rates of an XML, and finds those that nobody has read."""
+
+    def __init__(self, root: _Element) -> None:
+        endings = "Amount", "Quantity", "Percent"
+        self._unread = {item for item in root.iter("{*}*") if str(item.tag).endswith(endings)}
+
+    def read(self, parent: _Element, path: str, default: str = "") -> Decimal:
+        element = _find(parent, path)
+        self._unread -= {element}
+        text = default if element is None else _get_text(element)
+        if not _NUMBER.fullmatch(text):
+            raise ProofError(f"the invoice data cannot be read: {text[:40]!r} is not an amount")
+        return Decimal(text)
+
+    def require_all_read(self) -> None:
+        # An accounting program would book an added charge, or the second of two amounts.
+        if self._unread:
+            raise ProofError("the invoice data cannot be read: it has a number that is not checked")
 
 
 def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
-    """Read a document's XML; raise ProofError if it is malformed or does not add up."""
+    """Read a document's XML; raise ProofError if it is malformed or its total is wrong."""
     root = _parse_xml(xml)
     find = partial(_find_text, root)
     type_code = find("ExchangedDocument/TypeCode")
@@ -88,21 +130,30 @@ def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
     if not re.fullmatch("[A-Z]{3}", currency) or ledger_currency not in {"", currency}:
         raise ProofError(f"the invoice data cannot be read: wrong currency {currency!r}")
     elements = root.findall(".//{*}IncludedSupplyChainTradeLineItem")
-    rows = [_read_row(element, first_day) for element in elements]
+    numbers = _NumberReader(root)
+    rows = [_read_row(element, first_day, numbers) for element in elements]
     parts = dict.fromkeys(("energy", CHARGES, "corrections", "fee"), Decimal(0))
     for row in rows:
         parts[row.part] += row.amount
-    parts["VAT"] = _parse_amount(find("TaxTotalAmount") or "0")
-    total = _parse_amount(find("GrandTotalAmount"))
+    parts["VAT"] = numbers.read(root, "TaxTotalAmount", "0")
+    total = numbers.read(root, "GrandTotalAmount")
     if (sum_of_parts := sum(parts.values())) != total:
         raise ProofError(
             f"the parts of {number} are {sum_of_parts} {currency}, but its total is {total} "
             f"{currency}"
         )
+    vat_groups = [
+        VatGroup(
+            _read_vat(element, numbers),
+            numbers.read(element, "BasisAmount"),
+            numbers.read(element, "CalculatedAmount"),
+        )
+        for element in root.iterfind(".//{*}ApplicableHeaderTradeSettlement//{*}ApplicableTradeTax")
+    ]
     has_organiser = root.find(".//{*}PayeeTradeParty") is not None  # Then the account is its own.
     payee_iban = find("PayeePartyCreditorFinancialAccount/IBANID")
     buyer_iban = find("PayerPartyDebtorFinancialAccount/IBANID")
-    return InvoiceData(
+    data = InvoiceData(
         type_code=type_code,
         number=number,
         earlier_number=find("InvoiceReferencedDocument/IssuerAssignedID"),
@@ -112,7 +163,13 @@ def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
         currency=currency,
         rows=rows,
         parts=parts,
+        net_totals=(
+            numbers.read(root, f"{_TOTALS}/LineTotalAmount"),
+            numbers.read(root, "TaxBasisTotalAmount"),
+        ),
+        vat_groups=vat_groups,
         total=total,
+        prepaid=numbers.read(root, "TotalPrepaidAmount", "0"),
         readings_notes=[
             _find_text(note, "Content")
             for note in root.iterfind(".//{*}IncludedNote")
@@ -122,11 +179,13 @@ def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
             "buyer": (find("BuyerTradeParty/Name"), buyer_iban),
             "seller": (find("SellerTradeParty/Name"), "" if has_organiser else payee_iban),
         },
-        due=find("DuePayableAmount") or find("GrandTotalAmount"),
+        due=numbers.read(root, "DuePayableAmount"),
         reference=find("PaymentReference"),
         payee_iban=payee_iban,
         has_organiser=has_organiser,
     )
+    numbers.require_all_read()
+    return data
 
 
 def name_part(item: str, *, is_early: bool) -> str:
@@ -136,18 +195,42 @@ def name_part(item: str, *, is_early: bool) -> str:
     return "energy" if item == "energy" else CHARGES
 
 
-def _read_row(element: _Element, first_day: str) -> Row:
-    find = partial(_find_text, element)
-    day = find("BillingSpecifiedPeriod/DateTimeString")
-    is_energy = element.find(".//{*}BilledQuantity[@unitCode='KWH']") is not None
-    item = find("SellerAssignedID") or ("energy" if is_energy else "")
-    part = name_part(item, is_early="" < day < first_day) if item else "fee"
-    return Row(item, day, part, _parse_amount(find("LineTotalAmount")), find("BilledQuantity"))
+def _read_row(element: _Element, first_day: str, numbers: _NumberReader) -> Row:
+    day = _find_text(element, "BillingSpecifiedPeriod/DateTimeString")
+    billed = _find(element, "BilledQuantity")
+    unit = None if billed is None else _UNITS.get(billed.get("unitCode", ""))
+    if unit is None:
+        raise ProofError("the invoice data cannot be read: a row has an unknown unit")
+    item = _find_text(element, "SellerAssignedID") or ("energy" if unit == "kWh" else "")
+    return Row(
+        item=item,
+        first_day=day,
+        part=name_part(item, is_early="" < day < first_day) if item else "fee",
+        amount=numbers.read(element, "LineTotalAmount"),
+        quantity=numbers.read(element, "BilledQuantity"),
+        unit=unit,
+        price=numbers.read(element, "NetPriceProductTradePrice/ChargeAmount"),
+        vat=_read_vat(element, numbers),
+    )
 
 
-def _find_text(element: _Element, path: str) -> str:
-    steps = "//".join(f"{{*}}{name}" for name in path.split("/"))
-    return element.findtext(f".//{steps}") or ""
+def _read_vat(element: _Element, numbers: _NumberReader) -> VatRate:
+    percent = numbers.read(element, "RateApplicablePercent", "0")  # Category O has no rate.
+    return VatRate(_find_text(element, "CategoryCode"), percent)
+
+
+def _find(element: _Element, path: str) -> _Element | None:
+    return element.find(".//" + "//".join(f"{{*}}{name}" for name in path.split("/")))
+
+
+def _find_text(parent: _Element, path: str) -> str:
+    element = _find(parent, path)
+    return "" if element is None else _get_text(element)
+
+
+def _get_text(element: _Element) -> str:
+    """Return all of an element's text, since a comment in its middle could hide digits."""
+    return str(element.xpath("string()"))
 
 
 def _parse_xml(xml: bytes) -> _Element:
@@ -160,10 +243,3 @@ def _parse_xml(xml: bytes) -> _Element:
     if root.getroottree().docinfo.doctype:
         raise ProofError("the invoice data cannot be read: it contains a document type declaration")
     return root
-
-
-def _parse_amount(text: str) -> Decimal:
-    try:
-        return Decimal(text)
-    except InvalidOperation as error:
-        raise ProofError(f"the invoice data cannot be read: {text!r} is not an amount") from error

@@ -99,7 +99,9 @@ def list_reprints(files, document):
 def list_changes(document, rng):
     """Return a document with one value changed at a time, and with the sums that follow."""
     *lines, last = document.lines
-    fee = replace(last, unit="month", item=msgspec.UNSET, net_cents=rng.randrange(1, 10**5))
+    cents = rng.randrange(1, 10**5)
+    fee = replace(last, unit="month", item=msgspec.UNSET, quantity_milli=1000)
+    fee = replace(fee, price_micro=cents * 10**4, net_cents=cents)
     changes = [
         {"number": f"{document.number[:-2]}{rng.randrange(60, 100)}"},
         {"number": f"2099{document.number[4:]}"},
@@ -178,10 +180,10 @@ def test_no_change_puts_a_false_value_among_the_confirmed(
 def test_another_total_debt_or_number_is_not_confirmed(sharing):
     document, pdf = list_issued(sharing)[0]
     files, (energy, fee) = read_attachments(pdf), document.lines
-    dearer = {"lines": (energy, replace(fee, net_cents=90_200))}
+    dearer = {"lines": (energy, replace(fee, price_micro=902 * 10**6, net_cents=90_200))}
     not_issued = [(1, None), (2, "other-content"), (2, "no-attachment")]
     for change, expected in (
-        (dearer, [(1, "other-total")] * 3),
+        (dearer, [(1, None), (1, "other-total"), (1, "other-total")]),
         ({"non_sepa_currency": "CHF"}, [(1, "other-total")] * 3),
         ({"account_cents": -50_000}, not_issued),
         ({"number": "2027-0099"}, not_issued),

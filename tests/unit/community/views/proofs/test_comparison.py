@@ -11,11 +11,17 @@ from gridpact.ledger.days.types import midnight_s
 XML = b"""<Invoice>
 <ExchangedDocument><ID>1</ID><TypeCode>380</TypeCode></ExchangedDocument>
 <IncludedSupplyChainTradeLineItem>
-<SellerAssignedID>energy</SellerAssignedID><LineTotalAmount>0.27</LineTotalAmount>
+<NetPriceProductTradePrice><ChargeAmount>0.135</ChargeAmount></NetPriceProductTradePrice>
+<BilledQuantity unitCode="KWH">2</BilledQuantity><LineTotalAmount>0.27</LineTotalAmount>
 </IncludedSupplyChainTradeLineItem>
 <ApplicableHeaderTradeSettlement><InvoiceCurrencyCode>EUR</InvoiceCurrencyCode>
+<ApplicableTradeTax><CalculatedAmount>0</CalculatedAmount><BasisAmount>0.27</BasisAmount>
+</ApplicableTradeTax>
 <BillingSpecifiedPeriod><DateTimeString>20261101</DateTimeString></BillingSpecifiedPeriod>
-<GrandTotalAmount>0.27</GrandTotalAmount></ApplicableHeaderTradeSettlement>
+<SpecifiedTradeSettlementHeaderMonetarySummation>
+<LineTotalAmount>0.27</LineTotalAmount><TaxBasisTotalAmount>0.27</TaxBasisTotalAmount>
+<GrandTotalAmount>0.27</GrandTotalAmount><DuePayableAmount>0.27</DuePayableAmount>
+</SpecifiedTradeSettlementHeaderMonetarySummation></ApplicableHeaderTradeSettlement>
 </Invoice>"""
 
 

@@ -1,6 +1,7 @@
 // From a file and a code to what they prove: `gridpact verify FILE --root CODE`.
 
 import { bytesOf, same } from "./bytes.js";
+import { readClaims } from "./claims.js";
 import { documentOf } from "./document.js";
 import { attachedFiles } from "./pdf.js";
 import { billOf, currencyOf, provedEntry, readProof } from "./proof.js";
@@ -28,11 +29,14 @@ function requireCode(code, isPage, typed) {
 }
 
 /** The invoice in a PDF, its proof, and the proofs of source bills and provenance entries. */
-async function inPage(data, isAtPartner) {
+async function inPage(data) {
   const isWanted = (name) =>
-    ["factur-x.xml", RECIPIENT].includes(name) || (isAtPartner && name === STORED_FORM)
+    ["factur-x.xml", RECIPIENT, STORED_FORM].includes(name)
     || /\.(proof|source-bill|provenance|contract)\.json$/.test(name);
   const files = await attachedFiles(data, isWanted);
+  // An accounting program may read the copy that was not checked.
+  must(new Map(files).size === files.length, "contradiction",
+    "it has two attachments of the same name");
   const [xml] = files.filter(([name]) => name === "factur-x.xml");
   const [proof] = files.filter(([name]) => name.endsWith(".proof.json"));
   const sources = files.filter(([name]) => /\.(source-bill|provenance)\.json$/.test(name));
@@ -61,7 +65,7 @@ export async function check(data, typed) {
   must(isPage || /^\s*\{/.test(new TextDecoder().decode(data.subarray(0, 100))), "no-pdf",
     "not a gridpact proof: neither a PDF nor JSON");
   const { xml, proof, sources = [], recipient, storedForm } =
-    isPage ? await inPage(data, typed === null) : { xml: null, proof: data };
+    isPage ? await inPage(data) : { xml: null, proof: data };
   if (typed !== null) requireCode(code, isPage, typed);
   const read = await readProof(proof);
   const groups = otherGroups(code, read.hash);
@@ -84,6 +88,7 @@ export async function check(data, typed) {
   }
   const document = xml && documentOf(xml, bill, currency, others, entries);
   if (document) document.recipient = await checkRecipient(document, recipient, read.hash);
+  const claims = document && (await readClaims(document, storedForm));
   const { hash, record } = read;
-  return { ...bill, document, storedForm, currency, key: entry.key, hash, record, height: record.height };
+  return { ...bill, document, claims, currency, key: entry.key, hash, record, height: record.height };
 }

@@ -2,9 +2,9 @@
 // `gridpact.community.views.proofs.claims` in a browser.
 
 import { hex, textOf } from "./bytes.js";
-import { NANO_PER_CENT } from "./document.js";
 import { must } from "./refusal.js";
 import { sha256 } from "./sha256.js";
+import { NANO_PER_CENT, haveSameSums, listNets, nameVat, requireAgreement, sum } from "./sums.js";
 
 /** By type code: the factor that makes a total positive if the member receives it. */
 const SIGNS = new Map([["380", -1n], ["381", 1n], ["389", 1n], ["261", -1n]]);
@@ -13,10 +13,6 @@ const TYPES = { invoice: ["380", "381"], self_billed: ["389", "261"] };
 
 export const compactIban = (iban) => iban.replace(/\s/g, "").toUpperCase();
 
-function requireAgreement(holds, paper, subject) {
-  must(holds, "contradiction", `the data in ${paper.number} disagree on ${subject}`);
-}
-
 /** Return the part of the total that is not due, in nano. */
 function sumSettled(stored) {
   const reductions = stored.cancels ? [] : stored.write_off_reductions ?? [];
@@ -24,14 +20,28 @@ function sumSettled(stored) {
     stored.set_off?.cents, stored.account_cents, stored.paid_cents, stored.sent_cents,
     ...reductions.map(({ cents }) => -cents),
   ];
-  return NANO_PER_CENT * amounts.reduce((sum, cents) => sum + BigInt(cents ?? 0), 0n);
+  return NANO_PER_CENT * sum(amounts.map((cents) => BigInt(cents ?? 0)));
 }
+
+/** Return a line of `document.json` in the units of the XML's rows. */
+const toRow = ({ unit, quantity_milli, price_micro, net_cents, vat }) => ({
+  unit,
+  quantity: BigInt(quantity_milli) * 10n ** 6n,
+  price: BigInt(price_micro) * 10n ** 3n,
+  amount: BigInt(net_cents) * NANO_PER_CENT,
+  vat: nameVat(vat.category, BigInt(vat.rate_permille) * 10n ** 8n),
+});
+
+// Lump sums are added up into one piece at a new price, so only their amounts compare.
+const listQuantities = (rows) => rows.filter(({ unit }) => unit !== "piece")
+  .map(({ unit, price, quantity }) => [`${unit} ${price}`, quantity]);
 
 /** Parse `document.json`, and reject it unless the invoice's XML says the same. */
 function readStoredForm(attachment, paper) {
   let stored, agreements;
   try {
     stored = JSON.parse(textOf(attachment));
+    const lines = stored.lines.map(toRow);
     const isAccountOf = (party, iban) => ["", compactIban(party.iban)].includes(compactIban(iban));
     agreements = {
       "its kind": paper.type === TYPES[stored.kind][stored.cancels ? 1 : 0],
@@ -39,13 +49,15 @@ function readStoredForm(attachment, paper) {
       "the earlier document": paper.old === (stored.cancels || stored.replaces || ""),
       "its reference": paper.reference === stored.reference,
       "its last day": paper.lastDay === stored.last_day.replaceAll("-", ""),
-      "the amount due": paper.total - paper.due === sumSettled(stored),
+      "its amounts": haveSameSums(listNets(paper.rows), listNets(lines)),
+      "its quantities and prices": haveSameSums(listQuantities(paper.rows), listQuantities(lines)),
+      "the amount due": paper.prepaid === sumSettled(stored),
       "an account": isAccountOf(stored.seller, paper.payee) && isAccountOf(stored.buyer, paper.debtor),
     };
   } catch (error) {
-    must(false, "contradiction", `document.json cannot be read: ${error}`);
+    must(false, "contradiction", `its document.json cannot be read: ${error}`);
   }
-  for (const [subject, holds] of Object.entries(agreements)) requireAgreement(holds, paper, subject);
+  requireAgreement(paper, agreements);
   return stored;
 }
 
@@ -63,7 +75,7 @@ function listAccounts(paper, stored) {
  */
 export async function readClaims(paper, attachment) {
   const sign = SIGNS.get(paper.type);
-  requireAgreement(sign && (paper.old || !paper.cancels), paper, "its kind");
+  requireAgreement(paper, { "its kind": sign && (paper.old || !paper.cancels) });
   // A seller's invoice never has the attachment, so a forger could have added any.
   const stored = attachment && !paper.seller ? readStoredForm(attachment, paper) : null;
   const total = sign * paper.total;

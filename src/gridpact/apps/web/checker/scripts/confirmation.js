@@ -5,10 +5,10 @@
 
 import { compactIban } from "./claims.js";
 import { element, facts, verdict } from "./elements.js";
+import { absolute } from "./sums.js";
 import { days, energy, money, say } from "./words.js";
 
 const inGroups = (code) => code.replace(/(.{4})(?=.)/g, "$1 ");
-const absolute = (amount) => (amount < 0n ? -amount : amount);
 
 /** Whether the document can make the member pay, so that the payee's account matters. */
 function mayOwe({ document: paper, claims: { stored, due } }) {

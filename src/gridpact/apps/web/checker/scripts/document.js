@@ -1,7 +1,10 @@
 // What a document says, next to what its proof has: `gridpact.apps.cli.proofs.invoice_text` in a browser.
 
+import { findExcessQuantities, signedWh } from "./quantities.js";
 import { checkNote, rateDays } from "./readings.js";
 import { must } from "./refusal.js";
+import { NANO_PER_CENT, absolute, nameVat, requireSums, sum } from "./sums.js";
+import { NumberReader, findAll, first, parsed, readable, say } from "./xml.js";
 
 const INVOICES = ["380", "381"], CANCELLATIONS = ["381", "261"];
 /** The document of each kind of line; a premium goes by its direction. */
@@ -10,42 +13,9 @@ const PURPOSES = {
   11: "penalties",
 };
 const PREMIUM = 14n, ENERGY_KINDS = [1n, 2n];
-export const NANO_PER_CENT = 10n ** 7n;
-
-function readable(holds, what) {
-  must(holds, "unreadable", `the invoice data cannot be read: ${what}`);
-}
-
-function parsed(xml) {
-  // Bytes that are no UTF-8 become a character that no amount has.
-  const text = new TextDecoder().decode(xml);
-  const tree = new DOMParser().parseFromString(text, "application/xml");
-  readable(!tree.querySelector("parsererror"), "not XML");
-  readable(!tree.doctype, "a document type");
-  return tree;
-}
-
-/** Find the first element below `element` that has these names, one below the other. */
-function first(element, [name, ...names]) {
-  for (const found of element.getElementsByTagNameNS("*", name)) {
-    const inner = names.length ? first(found, names) : found;
-    if (inner) return inner;
-  }
-  return null;
-}
-
-/** Return the text that an element begins with; a comment is none. */
-function say(element, path) {
-  const start = first(element, path.split("/"))?.firstChild;
-  return start instanceof Text ? start.data : "";
-}
-
-function nano(text) {
-  const parts = /^(-?)(\d{1,12})(?:\.(\d{1,9}))?$/.exec(text);
-  readable(parts, `'${text}' is no amount`);
-  const [, sign, units, fraction = ""] = parts;
-  return BigInt(`${sign}${units}${fraction.padEnd(9, "0")}`);
-}
+const UNITS = new Map([["KWH", "kWh"], ["KGM", "kg"], ["MON", "month"], ["C62", "piece"]]);
+const SETTLEMENT = "ApplicableHeaderTradeSettlement";
+const TOTALS = "SpecifiedTradeSettlementHeaderMonetarySummation";
 
 const partOf = (isEnergy, isEarly) => (isEarly ? "corrections" : isEnergy ? "energy" : "charges");
 
@@ -56,18 +26,48 @@ function purposeOf({ start, kind, reference }) {
   return reference.endsWith("-received") ? "credit" : "invoice";
 }
 
-/** Add up the rows by what they are for. */
-function partsOf(rows, firstDay) {
+function readVat(element, numbers) {
+  const percent = numbers.read(element, "RateApplicablePercent", "0"); // Category O has no rate.
+  return { percent, vat: nameVat(say(element, "CategoryCode"), percent) };
+}
+
+function readRow(element, firstDay, numbers) {
+  const start = say(element, "BillingSpecifiedPeriod/DateTimeString");
+  const unit = UNITS.get(first(element, "BilledQuantity")?.getAttribute("unitCode"));
+  readable(unit, "a row has an unknown unit");
+  const item = say(element, "SellerAssignedID") || (unit === "kWh" ? "energy" : "");
+  return {
+    item, start, unit, ...readVat(element, numbers),
+    part: item ? partOf(item === "energy", start && start < firstDay) : "fee",
+    amount: numbers.read(element, "LineTotalAmount"),
+    quantity: numbers.read(element, "BilledQuantity"),
+    price: numbers.read(element, "NetPriceProductTradePrice/ChargeAmount"),
+  };
+}
+
+/** Read every amount, quantity and rate of a document; `parts` are the sums within its total. */
+function readNumbers(tree, firstDay) {
+  const numbers = new NumberReader(tree);
+  const rows = findAll(tree, "IncludedSupplyChainTradeLineItem")
+    .map((element) => readRow(element, firstDay, numbers));
   const parts = { energy: 0n, charges: 0n, corrections: 0n, fee: 0n };
-  for (const row of rows) {
-    const start = say(row, "BillingSpecifiedPeriod/DateTimeString");
-    const quantity = first(row, ["BilledQuantity"]);
-    const isEnergy = quantity?.getAttribute("unitCode") === "KWH";
-    const item = say(row, "SellerAssignedID") || (isEnergy ? "energy" : "");
-    const part = item ? partOf(item === "energy", start && start < firstDay) : "fee";
-    parts[part] += nano(say(row, "LineTotalAmount"));
-  }
-  return parts;
+  for (const { part, amount } of rows) parts[part] += amount;
+  parts.vat = numbers.read(tree, "TaxTotalAmount", "0");
+  const stated = {
+    rows, parts,
+    netTotals: [`${TOTALS}/LineTotalAmount`, "TaxBasisTotalAmount"]
+      .map((path) => numbers.read(tree, path)),
+    vatGroups: findAll(tree, `${SETTLEMENT}/ApplicableTradeTax`).map((element) => ({
+      ...readVat(element, numbers),
+      basis: numbers.read(element, "BasisAmount"),
+      amount: numbers.read(element, "CalculatedAmount"),
+    })),
+    total: numbers.read(tree, "GrandTotalAmount"),
+    prepaid: numbers.read(tree, "TotalPrepaidAmount", "0"),
+    due: numbers.read(tree, "DuePayableAmount"),
+  };
+  numbers.requireAllRead();
+  return stated;
 }
 
 const dayOf = (line) =>
@@ -91,26 +91,10 @@ function partiesOf(tree, isInvoice, member, seller) {
     iban: account && say(tree, `${account}/IBANID`),
   });
   // With a payee of its own, the account is the organiser's.
-  const payee = first(tree, ["PayeeTradeParty"]) ? "" : "PayeePartyCreditorFinancialAccount";
+  const payee = first(tree, "PayeeTradeParty") ? "" : "PayeePartyCreditorFinancialAccount";
   if (!isInvoice) return [party("seller", member, "SellerTradeParty", payee)];
   const buyer = party("buyer", member, "BuyerTradeParty", "PayerPartyDebtorFinancialAccount");
   return seller ? [buyer, party("seller", seller, "SellerTradeParty", payee)] : [buyer];
-}
-
-/** Return the period's energy between members on the ledger, in Wh. */
-const provedWh = (lines, firstDay) => lines
-  .filter((line) => ENERGY_KINDS.includes(line.kind) && dayOf(line) >= firstDay)
-  .reduce((wh, line) => wh + (line.correction < 0n ? -line.energyWh : line.energyWh), 0n);
-
-/** Return the period's energy on a seller's invoice, less that on the ledger, in Wh. */
-function unprovedWh(rows, lines, firstDay) {
-  let wh = 0n;
-  for (const row of rows) {
-    const start = say(row, "BillingSpecifiedPeriod/DateTimeString") || firstDay;
-    const isEnergy = first(row, ["BilledQuantity"])?.getAttribute("unitCode") === "KWH";
-    if (isEnergy && start >= firstDay) wh += nano(say(row, "BilledQuantity")) / 10n ** 6n;
-  }
-  return wh - provedWh(lines, firstDay);
 }
 
 /**
@@ -122,31 +106,30 @@ function unprovedWh(rows, lines, firstDay) {
  * @param sources proved bills of a former period length that hold days of the document
  * @param {Map} entries the days of the proved provenance entries, by their keys
  * @returns its facts; `parts` as the document has them, `proved` as the ledger has them, and
- *   `open`: what of `proved` is not as in `parts`; `lines`: those of the bill that it is about
+ *   `open`: what of `proved` is not as in `parts`; `openQuantities`: the same for kWh and kg;
+ *   `lines`: those of the bill that it is about
  */
 export function documentOf(xml, proved, ledgerCurrency = "", sources = [], entries = new Map()) {
   const tree = parsed(xml);
   const type = say(tree, "ExchangedDocument/TypeCode");
   const number = say(tree, "ExchangedDocument/ID");
   const old = say(tree, "InvoiceReferencedDocument/IssuerAssignedID");
-  const period = "ApplicableHeaderTradeSettlement/BillingSpecifiedPeriod";
+  const period = `${SETTLEMENT}/BillingSpecifiedPeriod`;
   const firstDay = say(tree, `${period}/DateTimeString`);
   const currency = say(tree, "InvoiceCurrencyCode");
   readable(/^[A-Z]{3}$/.test(currency) && ["", currency].includes(ledgerCurrency),
     `wrong currency '${currency}'`);
   const money = (amount) => `${(Number(amount) / 1e9).toFixed(2)} ${currency}`;
-  const rows = [...tree.getElementsByTagNameNS("*", "IncludedSupplyChainTradeLineItem")];
-  const parts = partsOf(rows, firstDay);
-  parts.vat = nano(say(tree, "TaxTotalAmount") || "0");
-  const total = nano(say(tree, "GrandTotalAmount"));
-  const sum = Object.values(parts).reduce((before, amount) => before + amount, 0n);
-  must(sum === total, "other-total",
-    `the parts of ${number} are ${money(sum)}, but its total is ${money(total)}`);
+  const stated = readNumbers(tree, firstDay);
+  const { rows, parts, total } = stated;
+  const sumOfParts = sum(Object.values(parts));
+  must(sumOfParts === total, "other-total",
+    `the parts of ${number} are ${money(sumOfParts)}, but its total is ${money(total)}`);
   must(firstDay === beginning(proved.period), "other-period",
     `${number} begins on ${firstDay}, but its proof is for ${proved.period}`);
 
   const isInvoice = INVOICES.includes(type);
-  const hasPenalties = rows.some((row) => say(row, "SellerAssignedID") === "penalty");
+  const hasPenalties = rows.some(({ item }) => item === "penalty");
   const purpose = isInvoice ? (hasPenalties ? "penalties" : "invoice") : "credit";
   const shown = { energy: 0n, charges: 0n, corrections: 0n };
   must(sources.every((bill) => bill.member === proved.member), "forged",
@@ -157,21 +140,20 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = [], entri
   const bills = new Map([...sources, proved].map((bill) => [bill.period, bill]));
   // After a change of the period length, a bill can also hold days of other documents.
   const lastDay = say(tree, `${period}/EndDateTime/DateTimeString`);
-  const rowDays = rows.map((row) => say(row, "BillingSpecifiedPeriod/DateTimeString"));
+  const rowDays = rows.map(({ start }) => start);
   const lastMonth = [lastDay || "999912", firstDay, ...rowDays].sort().pop().slice(0, 6);
   const linesOf = (bill) => bill.lines.filter((line) =>
     purposeOf(line) === purpose && dayOf(line).slice(0, 6) <= lastMonth
       && (beginning(bill.period) >= firstDay || dayOf(line) >= firstDay));
   const lines = [...bills.values()].flatMap(linesOf);
-  for (const line of lines) {
-    const part = partOf(ENERGY_KINDS.includes(line.kind), dayOf(line) < firstDay);
-    shown[part] += isInvoice ? -line.amount : line.amount;
-  }
-  const cents = BigInt(rows.length) * NANO_PER_CENT; // each row is rounded
+  const partOfLine = (line) => partOf(ENERGY_KINDS.includes(line.kind), dayOf(line) < firstDay);
+  for (const line of lines) shown[partOfLine(line)] += isInvoice ? -line.amount : line.amount;
+  // Each row is rounded to cents. The ledger sets a limit, so that empty rows gain nothing.
+  const tolerance = BigInt(Math.min(rows.length, lines.length + 1)) * NANO_PER_CENT;
   const open = {};
   for (const [part, amount] of Object.entries(shown)) {
     const other = parts[part] - amount;
-    if (other >= cents || -other >= cents) open[part] = other;
+    if (absolute(other) >= tolerance) open[part] = other;
   }
   must(!("energy" in open) || old, "other-energy",
     `the energy on ${number} is ${money(parts.energy)}, ` +
@@ -181,27 +163,27 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = [], entri
     `the sum of grid or market charges on ${number} is ${money(parts.charges)}, ` +
       `but the ledger has ${money(shown.charges)}`,
     { here: parts.charges, there: shown.charges, currency });
-  // Amounts alone prove nothing about a gift.
-  const openWh = seller ? unprovedWh(rows, lines, firstDay) : 0n;
-  must(!openWh || old, "other-quantity",
-    `the energy on ${number} differs by ${openWh} Wh from the ledger`);
+  const openQuantities = findExcessQuantities(rows, lines, partOfLine);
+  const wrong = openQuantities.find(({ part }) => part !== "corrections");
+  must(!wrong || old, "other-quantity", `a quantity on ${number} is not the ledger's: ` +
+    `${wrong?.item} differs by ${(Number(wrong?.quantity) / 1e9).toFixed(3)} ${wrong?.unit}`);
+  requireSums({ number, ...stated });
   const billed = [...bills.values()].flatMap((bill) =>
     linesOf(bill).map((line) => [bill.period, dayOf(line)]));
   const readings = rateDays(billed, entries, proved.period);
-  for (const note of tree.getElementsByTagNameNS("*", "IncludedNote")) {
+  for (const note of findAll(tree, "IncludedNote")) {
     if (say(note, "SubjectCode") === "AAI") checkNote(say(note, "Content"), readings, number, old);
   }
   return {
-    number, isInvoice, purpose, old, firstDay, total, parts, proved: shown, open, lines, currency,
+    ...stated, number, isInvoice, purpose, old, firstDay, proved: shown, open, lines, currency,
     name: say(tree, `${isInvoice ? "Buyer" : "Seller"}TradeParty/Name`),
     cancels: CANCELLATIONS.includes(type),
     parties: partiesOf(tree, isInvoice, proved.member, seller),
-    due: nano(say(tree, "DuePayableAmount") || say(tree, "GrandTotalAmount")),
     reference: say(tree, "PaymentReference"),
     payee: say(tree, "PayeePartyCreditorFinancialAccount/IBANID"),
     debtor: say(tree, "PayerPartyDebtorFinancialAccount/IBANID"),
-    hasPayeeParty: Boolean(first(tree, ["PayeeTradeParty"])),
-    energyWh: provedWh(lines, firstDay),
-    type, seller, lastDay, openWh, readings,
+    hasPayeeParty: Boolean(first(tree, "PayeeTradeParty")),
+    energyWh: sum(lines.filter((line) => partOfLine(line) === "energy").map(signedWh)),
+    type, seller, lastDay, openQuantities, readings,
   };
 }

@@ -2,7 +2,6 @@
 
 import { hex } from "./bytes.js";
 import { check } from "./check.js";
-import { readClaims } from "./claims.js";
 import { checkWith } from "./page.js";
 import { must } from "./refusal.js";
 import {} from "./served.js";
@@ -29,7 +28,7 @@ function addClaims(query, paper, claims) {
 }
 
 /** Ask the server about the block, the bill and the document. No name or reading is sent. */
-async function lookUp({ record, hash, key, lastLine, document: paper }, claims) {
+async function lookUp({ record, hash, key, lastLine, document: paper, claims }) {
   const query = new URLSearchParams({
     ledger: hex(record.genesis), height: record.height, block_hash: hash, time_s: record.time,
   });
@@ -54,6 +53,5 @@ async function lookUp({ record, hash, key, lastLine, document: paper }, claims) 
 
 checkWith(async (data) => {
   const found = await check(data, null);
-  const claims = found.document && (await readClaims(found.document, found.storedForm));
-  return { ...found, claims, ...(await lookUp(found, claims)) };
+  return { ...found, ...(await lookUp(found)) };
 });

@@ -57,7 +57,7 @@ function ofDocument(found) {
   const total = money(paper.total, paper.currency);
   const kind = paper.cancels ? "cancellation" : paper.purpose;
   const relation = paper.old && say(paper.cancels ? "takes_back" : "replaces", { old: paper.old });
-  const isOpen = Object.keys(paper.open).length > 0 || paper.openWh !== 0n;
+  const isOpen = Object.keys(paper.open).length > 0 || paper.openQuantities.length > 0;
   const hasEnergy = paper.lines.some((line) => line.energyWh);
   let proved = paper.proved.charges ? "proved_charges" : hasEnergy ? "proved" : "proved_none";
   if (paper.lines.some(isTransfer)) proved = "proved_transfer";
@@ -79,7 +79,7 @@ function ofDocument(found) {
     element("p", { className: "due" }, say(kind, paper), element("strong", {}, total)),
     element("p", {}, `${paper.name} · ${days(paper.firstDay, paper.lastDay)}`),
   ];
-  const limits = isConfirmed ? ["readings", "payments", "rates"] : ["readings", "account", "rates"];
+  const limits = isConfirmed ? ["readings", "payments", "rates"] : ["readings", "account", "due", "rates"];
   return [
     ...summary,
     ...(isConfirmed ? unconfirmedParts(found, isPartial) : [dueNote(paper)]),
@@ -119,27 +119,37 @@ function readingsTexts({ confirmed, released, unconfirmed, witnesses, releasers 
   ].filter(Boolean);
 }
 
-function sumTable({ parts, proved, open, old, currency, lines }, total, isConfirmed) {
+function sumTable(paper, total, isConfirmed) {
+  const { parts, proved, currency, lines, energyWh, openQuantities } = paper;
+  const hasOtherQuantity = (part) => openQuantities.some((open) => open.part === part);
   const rows = Object.entries(parts)
-    .filter(([part, amount]) => amount || proved[part] || open[part])
+    .filter(([part, amount]) =>
+      amount || proved[part] || hasOtherQuantity(part) || (part === "energy" && energyWh))
     .map(([part, amount]) => {
-      const state = stateOf(part, { proved, open, old, currency }, isConfirmed);
+      const state = stateOf(part, paper, isConfirmed, hasOtherQuantity(part));
       const name = part === "energy" && lines.some(isTransfer) ? "transfer" : part;
-      return [element("span", {}, say(`part_${name}`), ...state), money(amount, currency)];
+      const showsWh = part === "energy" && energyWh && !hasOtherQuantity(part);
+      const label = say(`part_${name}`) + (showsWh ? ` (${energy(energyWh)})` : "");
+      return [element("span", {}, label, ...state), money(amount, currency)];
     });
   return table({ className: "sum" }, { rows, foot: [say("total"), total] });
 }
 
 /** Say which part of an amount the ledger proves. */
-function stateOf(part, { proved, open, old, currency }, isConfirmed) {
+function stateOf(part, { parts, proved, open, old, currency }, isConfirmed, hasOtherQuantity) {
   const note = (className, text) => element("small", { className }, text);
   if (!(part in proved)) return [note("", say(isConfirmed ? "in_total" : `unproved_${part}`))];
-  if (!(part in open)) return [note("yes", `✓ ${say("is_proved")}`)];
-  const amount = money(old ? open[part] : -open[part], currency);
-  return [
-    note("yes", `✓ ${say("proved_amount", { amount: money(proved[part], currency) })}`),
-    note("open", say(old ? "open_replaced" : "open_elsewhere", { amount })),
-  ];
+  // Rounding can leave a few cents between them, which the proof does not confirm.
+  const inRecords = money(proved[part], currency);
+  const isSame = inRecords === money(parts[part], currency) && !hasOtherQuantity;
+  const text = isSame ? say("is_proved") : say("proved_amount", { amount: inRecords });
+  const notes = [note("yes", `✓ ${text}`)];
+  if (part in open) {
+    const amount = money(old ? open[part] : -open[part], currency);
+    notes.push(note("open", say(old ? "open_replaced" : "open_elsewhere", { amount })));
+  }
+  if (hasOtherQuantity) notes.push(note("open", say("open_quantity")));
+  return notes;
 }
 
 function ofBill(found) {
