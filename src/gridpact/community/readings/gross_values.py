@@ -9,10 +9,9 @@ import numpy as np
 from gridpact.community.database.answers import ASKED, LEAVE, Answer, insert_answers, read_answers
 from gridpact.community.database.connection import write_database
 from gridpact.community.findings import Finding, Level
-from gridpact.community.office import command_line
 from gridpact.community.question_types import Question
 from gridpact.community.readings.series import FED_IN, TAKEN
-from gridpact.core.text.translation import Energy, Message, join_messages, verbatim
+from gridpact.core.text.translation import Energy, Message
 from gridpact.core.units import SECONDS_PER_HOUR
 
 if TYPE_CHECKING:
@@ -25,7 +24,7 @@ if TYPE_CHECKING:
 BASE_LOAD_W = 50
 """Mean power that a household's gross load hardly ever falls below."""
 OVERLAP_SHARE = 0.75
-"""Share of a member's export intervals that must also have import before a warning is given.
+"""Share of a member's export intervals that must also have import before it is asked.
 
 A meter at the grid connection records both only when the flow reverses within an interval.
 """
@@ -37,39 +36,36 @@ _NETTED = "netted"
 class Overlaps(NamedTuple):
     """An import's findings on members who draw and feed in at the same time."""
 
-    warnings: Sequence[Message] = ()
+    questions: Sequence[Message] = ()
     changes: Sequence[Answer] = ()
-    """The questions that it raises or settles, each dated with its first day of readings."""
+    """The answers that the import gives, since it cannot pass its questions without them."""
 
     def save(self, folder: Path) -> None:
-        """Store the questions, since the ledger does not tell which readings came from a table."""
+        """Store the answers."""
         if self.changes:
             with write_database(folder) as db:
                 insert_answers(db, self.changes)
 
 
 def find_overlaps(folder: Path, readings: Readings, people: Sequence[Person]) -> Overlaps:
-    """Warn of gross values, unless somebody has accepted them for the same metering points."""
+    """Ask about gross values, unless somebody has accepted them for the same metering points."""
     answers = read_answers(folder)
-    warnings, changes = [], []
+    questions, changes = [], []
     for person, text in _check_members(readings, people):
         points = " ".join(sorted({holding.point for holding in person.member.holdings}))
-        asked = Answer(_name_question(person), person.id, points, ASKED, "", readings.days[0])
-        old = answers.get(asked.subject)
+        answer = Answer(_name_question(person), person.id, points, LEAVE, "", readings.days[0])
+        old = answers.get(answer.subject)
         state = old.answer if old and old.value == points else ""
         if text and state != LEAVE:
-            command = command_line("answer", folder, asked.subject, LEAVE)
-            advice = verbatim(f"For such a plant, run `{command}` after the import.")
-            warnings.append(join_messages(" ", text, advice).in_browser(text))
-            if state != ASKED:
-                changes.append(asked)
+            questions.append(text)
+            changes.append(answer)
         elif old and old.answer == ASKED and old.day in readings.days:
             changes.append(old._replace(answer=_NETTED))
-    return Overlaps(warnings, changes)
+    return Overlaps(questions, changes)
 
 
 def ask_about_overlaps(folder: Path, people: Sequence[Person]) -> Iterator[Question]:
-    """Yield the questions that imports have raised."""
+    """Yield the stored questions, which imports up to version 0.7.0 passed without an answer."""
     answers = read_answers(folder)
     for person in people:
         if (asked := answers.get(_name_question(person))) and asked.answer == ASKED:
@@ -91,7 +87,7 @@ def _name_question(person: Person) -> str:
 def _check_members(
     readings: Readings, people: Sequence[Person]
 ) -> Iterator[tuple[Person, Message | None]]:
-    """Yield each member with readings, and a warning if it mostly imports while it exports."""
+    """Yield each member with readings, and a question if it mostly imports while it exports."""
     if readings.stated or len(readings.starts_s) < INTERVALS_MIN:
         return
     interval_s = int(readings.starts_s[1] - readings.starts_s[0])
@@ -110,8 +106,9 @@ def _check_members(
             text = Message(
                 "{name} also draws from the grid in {both} of {exporting} intervals with feed-in; "
                 "{energy} count in both directions. That is right for a plant with its own grid "
-                "connection. If the values are one household's load and generation, name the "
-                "columns '{name} load' and '{name} PV' and import again, so that they are netted.",
+                "connection; if you import the values, you are not asked again. If they are one "
+                "household's load and generation, name the columns '{name} load' and '{name} PV', "
+                "so that they are netted.",
                 name=member.name,
                 both=both,
                 exporting=exporting,

@@ -56,7 +56,9 @@ class MeterFiles(NamedTuple):
     notes: list[str | Message]
     """Sentences on how the files were read."""
     warnings: list[Message]
-    """Sentences on energy that was skipped or is impossible."""
+    """Sentences on energy that the member table has no place for, and on estimates."""
+    miscounts: list[Message]
+    """Sentences on members' energy that seems to count twice or not at all."""
     absent: dict[str, Role]
     """The direction that no message has, by metering point with both directions."""
 
@@ -92,13 +94,14 @@ def read_member_readings(
         ]
     zone = parse_zone(options.time_zone)
     if report := map_report(data, members, zone):
-        return MeterFiles(report, data.formats, notes, list(describe_excess(data, zone)), absent)
-    readings, warnings = _assign_series(data, members, finder)
+        excess = list(describe_excess(data, zone))
+        return MeterFiles(report, data.formats, notes, [], excess, absent)
+    readings, warnings, miscounts = _assign_series(data, members, finder)
     is_known = any(map(finder.find_holdings, data.series))
     # A member's message may complete no interval, because its other direction comes later.
     if readings.unread.all() and not (is_message and is_known):
-        if is_known and warnings:  # They name the direction that the member table lacks.
-            raise InputError([Problem("", warning) for warning in warnings])
+        if is_known and (skipped := [*miscounts, *warnings]):  # They name the missing direction.
+            raise InputError([Problem("", text) for text in skipped])
         if not members:
             message = Message("The community has no members yet. Import the member table first.")
             raise InputError([Problem(files[0].name, message)])
@@ -117,7 +120,7 @@ def read_member_readings(
             "column 'Richtung' or 'direction' with consumption or generation to the member table"
         )
         raise InputError([Problem(files[0].name, message)])
-    warnings += data.warnings
+    miscounts += data.warnings
     if any(rule.values == "total" for item in data.formats for rule in item.profile.columns):
         if divided := _divide_rises(files, members, options, finder):
             sums = find_sums(readings, divided, data.slot_length_s)
@@ -135,7 +138,7 @@ def read_member_readings(
                     "import that."
                 )
                 warnings.append(message)
-    return MeterFiles(readings, data.formats, notes, warnings, absent)
+    return MeterFiles(readings, data.formats, notes, warnings, miscounts, absent)
 
 
 def _divide_rises(
@@ -160,7 +163,7 @@ def _divide_each(
         if divided is None:
             return []
         data = read_with_gaps([path], options)
-        readings, _ = _assign_series(data, members, finder)
+        readings = _assign_series(data, members, finder)[0]
         parts.append((divided, find_sums(readings, divided, data.slot_length_s)))
     return parts
 
@@ -180,15 +183,16 @@ def names_member(path: Path, members: Sequence[Member], options: ReadOptions) ->
 
 def _assign_series(
     data: MeterData, members: Sequence[Member], finder: PointFinder
-) -> tuple[Readings, list[Message]]:
-    """Sum the series by metering point and direction, and describe those that fit none."""
+) -> tuple[Readings, list[Message], list[Message]]:
+    """Sum the series by metering point and direction; return warnings and miscounts with them."""
     points = sorted({holding.point for member in members for holding in member.holdings})
     rows = {point: row for row, point in enumerate(points)}
     wh = np.zeros((4, len(points), len(data.starts_s)), dtype=np.int64)
     sources: dict[tuple[int, int], tuple[str, NDArray[np.uint8]]] = {}
     ends: dict[tuple[int, int], list[RegisterEnds | None]] = defaultdict(list)
     warnings: list[Message] = []
-    for series in select_grid_series(data.series, warnings):
+    miscounts: list[Message] = []
+    for series in select_grid_series(data.series, miscounts):
         candidates = finder.find_holdings(series)
         target = _choose_holding(series, candidates)
         if target is None:
@@ -200,7 +204,7 @@ def _assign_series(
         if place in sources:
             flags = _merge_flags(holding.point, series, *sources[place], len(candidates))
             if is_same_curve(wh[place], series.energy_wh):
-                warnings.append(describe_double_count(f"{sources[place][0]} + {series.origin}"))
+                miscounts.append(describe_double_count(f"{sources[place][0]} + {series.origin}"))
         sources[place] = series.origin, flags
         wh[place] += series.energy_wh
         ends[place].append(series.ends)
@@ -214,7 +218,7 @@ def _assign_series(
         for point, row in rows.items()
         for pair in combine_directions(point, ends[TAKEN, row], ends[FED_IN, row])
     ]
-    return replace(readings, register_ends=register_ends), warnings
+    return replace(readings, register_ends=register_ends), warnings, miscounts
 
 
 def _merge_flags(

@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from tests.support.clock import move_clock
-from tests.support.community_folder import ADA, BEN, FIRST, SUN, day_file, join, new_office
+from tests.support.community_folder import join, new_office
 from tests.support.folder_templates import copy_office
 from tests.support.front_ends import open_front_end
 from tests.support.searches import search, sized
@@ -26,14 +26,12 @@ from gridpact import Community
 from gridpact.community.actions.payments.bank import CreateBankFiles
 from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.actions.questions import LeaveAsItIs
-from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.opening_balances import make_account_reference
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.payments.balances import dues, read_all_batches
 from gridpact.community.views.questions import check_questions, list_plain_questions
 
-PROSUMER = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nAda Moser;{SUN};Erzeugung\n"
 ZONE = ZoneInfo("Europe/Vienna")
 PLANT_IBANS = SUN_IBAN, "DE89370400440532013000", "DE02120300000000202051"
 
@@ -104,10 +102,9 @@ def test_no_answered_warning_returns_within_a_year(tmp_path):
     for month in range(1, months + 1):
         first_day, next_month = date(2026, month, 1), date(2026 + month // 12, month % 12 + 1, 1)
         move_clock(next_month.replace(day=3))
-        command("import", write_month(tmp_path / "readings.csv", first_day, next_month))
-        assert len(list_ids(office)) == (3 if month == 1 else 0)
-        for question in list_ids(office):
-            command("answer", question, "leave")
+        accept = ("--accept", "gross_values") if month == 1 else ()
+        command("import", write_month(tmp_path / "readings.csv", first_day, next_month), *accept)
+        assert list_ids(office) == []
         command("close", f"{first_day:%Y-%m}")
         command("bank sepa")
 
@@ -132,33 +129,6 @@ def test_no_answered_warning_returns_within_a_year(tmp_path):
     )
     assert len(set(warnings)) == len(warnings)
     assert "Ben Kern gets 0.05 EUR" in status
-
-
-def test_gross_values_are_asked_about_until_their_days_are_netted(tmp_path):
-    office = copy_office(new_office, tmp_path, PROSUMER)
-    gross = ImportReadings([day_file(tmp_path, FIRST)])
-    Community(office.folder).plan(gross)
-    assert list_ids(office) == []
-    assert list_warnings(office, gross) == ["gross_values"]
-    for day in (FIRST + timedelta(1), FIRST):
-        assert list_ids(office) == ["full-feed-in:m1"]
-        path = day_file(tmp_path, day)
-        path.write_text(
-            path.read_text().replace(ADA, "Ada Moser load").replace(SUN, "Ada Moser PV")
-        )
-        assert "gross_values" not in list_warnings(office, ImportReadings([path]))
-    assert list_ids(office) == []
-
-
-def test_an_accepted_plant_is_asked_about_again_with_another_metering_point(tmp_path):
-    office = copy_office(new_office, tmp_path, PROSUMER)
-    list_warnings(office, ImportReadings([day_file(tmp_path, FIRST)]))
-    with open_front_end("web", office.folder) as pages:
-        pages.submit("/office", "/office/questions/leave")
-    assert list_warnings(office, ImportReadings([day_file(tmp_path, FIRST + timedelta(1))])) == []
-    join(Office.open(office.folder), f"{PROSUMER}Ada Moser;{BEN};Verbrauch\n")
-    more = ImportReadings([day_file(tmp_path, FIRST + timedelta(2), ben=True)])
-    assert "gross_values" in list_warnings(office, more)
 
 
 @pytest.mark.parametrize("key", ["grid_import", "grid_export"])

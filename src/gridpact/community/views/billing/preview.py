@@ -127,10 +127,10 @@ def preview(  # noqa: PLR0913 (the options of the command)
     if unpriced := sorted(tariffs - prices.tariffs.keys()):
         remedy = f"add --price NAME={profile.currency}"
         findings.append(f"tariffs without a price: {', '.join(unpriced)}; {remedy}")
-    readings, _, about_files, skipped, absent = read_member_readings(
+    readings, _, about_files, skipped, miscounts, absent = read_member_readings(
         expand_folders(files, besides=table), members, ReadOptions(time_zone, form or {})
     )
-    skipped += describe_absent(absent)
+    skipped += [*miscounts, *describe_absent(absent)]
     comparison = compare_amounts(members, sum_readings(readings), {})
     remarks = list(map(str, [*describe_skipped(files), *skipped, *member_table.warnings]))
     remarks += [str(item.doubt) for item in member_table.questions if item.field in {"from", "to"}]

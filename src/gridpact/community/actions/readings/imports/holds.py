@@ -79,17 +79,22 @@ def examine_files(
     invoiced = [day for day in result.days if office.settings.period(day) in issued]
     findings = check_import(office, result)
 
-    def describe(code: str) -> list[str]:
-        return [str(finding) for finding in findings if finding.code == code]
+    def describe(*codes: str) -> list[str]:
+        return [str(finding) for finding in findings if finding.code in codes]
 
+    # Every question holds the files. Those that are not named below are about the amounts.
+    questions = {finding.code for finding in findings if finding.level is Level.CONFIRM}
     for reason, details in (
         (Reason.FORMAT, unconfirmed),
-        (Reason.DOUBT, describe("other_community")),
-        (Reason.OUTLIER, [str(item) for item in findings if item.level is Level.CONFIRM]),
+        (Reason.DOUBT, describe("other_community", "gross_values", "energy_miscounted")),
+        (Reason.OUTLIER, describe(*questions - {"unknown_age", "allocation_unbalanced"})),
         (Reason.DOUBT, describe("doubtful_readings")),
         (Reason.GAPS, describe("readings_replaced") if result.may_be_cut_off else []),
         (Reason.OVERTAKEN, describe("unknown_age")),
-        (Reason.INVOICED, describe("correction") or list(map(str, invoiced))),
+        (
+            Reason.INVOICED,
+            describe("correction", "allocation_unbalanced") or list(map(str, invoiced)),
+        ),
     ):
         if details:
             is_shifted = any("factor" in item.parameters for item in result.comparison.outliers[:1])

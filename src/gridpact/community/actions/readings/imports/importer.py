@@ -163,10 +163,11 @@ def import_of(
         return plan
     members = [item.member for item in people]
     try:
-        readings, formats, notes, skipped, absent = read_member_readings(files, members, options)
+        content = read_member_readings(files, members, options)
     except InputError as error:
         tables = [path for path in files if path not in contents]
         raise add_series_faults(office, tables, options, error) from None
+    readings, formats, notes, skipped, miscounts, absent = content
     registers = RegisterMerger(office, readings)
     unseen = describe_unseen_directions(office, people, absent)
     plan = plan._replace(
@@ -174,6 +175,7 @@ def import_of(
         formats=[replace(f, basis="chosen") if f.profile in mapped else f for f in formats],
         about_files=[*notes, *registers.notes],
         doubts=[*backlog.warnings, *skipped_files, *skipped, *registers.warnings, *unseen],
+        miscounts=miscounts,
         replaces_devices=replaces_devices,
         register_sums=registers.list_sums(),
         register_ends=registers.ends,

@@ -64,7 +64,7 @@ from gridpact.node.signer.keyfile import SigningKey
 from gridpact.node.storage.errors import store_errors
 
 _BATCH_DETAILS_MAX = 10
-_ROUTINE = {"incomplete_days", "marked_values"}
+_ROUTINE = {"marked_values"}
 """Warnings that daily deliveries cause all the time, and whose days `status` lists."""
 _Batch = dict[frozenset[tuple[str, str]], list[Path]]
 """Messages, grouped by the metering points and community ids that they name."""

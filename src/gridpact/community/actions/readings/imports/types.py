@@ -107,16 +107,14 @@ class Import(NamedTuple):
     """The energy that cumulative registers counted across their gaps."""
     register_ends: Sequence[RegisterReading] = ()
     """The first and the last reading of each point that has only cumulative registers."""
-
-    @property
-    def gross_values(self) -> list[Message]:
-        """Warnings about values that may need netting. The inbox accepts them."""
-        return list(self.overlaps.warnings)
+    miscounts: Sequence[Message] = ()
+    """Questions about members' energy that seems to count twice or not at all."""
 
     @property
     def left_out(self) -> list[str]:
         """Warnings about skipped or questionable readings."""
-        warnings = *self.doubts, *self.gross_values, *self.comparison.outliers, *self.shapes
+        of_files = *self.doubts, *self.miscounts, *self.overlaps.questions
+        warnings = *of_files, *self.comparison.outliers, *self.shapes
         of_messages = *self.foreign, *self.unknown_age, *self.imbalance
         return list(map(str, (*warnings, *of_messages, *self.repeats, *self.skipped_days)))
 

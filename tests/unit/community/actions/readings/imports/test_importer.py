@@ -37,7 +37,7 @@ def test_two_points_are_not_netted_and_the_warning_names_columns_that_are(tmp_pa
 def test_a_member_pays_for_its_own_energy_what_it_receives_for_it(tmp_path):
     folder = found(tmp_path, "auction", "--term", "wait=2h", table=PROSUMER).folder
     run("community", "advance", folder, day(2))
-    run("community", "import", folder, day_file(tmp_path, day(1)))
+    run("community", "import", folder, day_file(tmp_path, day(1)), "--accept", "gross_values")
     run("community", "advance", folder, f"{day(2)}T03:00")
     bill = Office.open(folder).value(f"bill/m1/{day(1)}", Bill)
     assert (bill.bought_wh, bill.sold_wh, bill.total_nano) == (8_000, 8_000, 0)

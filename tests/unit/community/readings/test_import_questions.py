@@ -1,0 +1,115 @@
+"""A doubt about readings that decides money stops an import, and holds its file in the inbox."""
+
+from datetime import timedelta
+
+import pytest
+from tests.support.community_folder import ADA, BEN, FIRST, KEY, SUN, TABLE, join, new_office
+from tests.support.folder_templates import copy_office
+from tests.support.questions import apply_after_stop, read_state
+
+from gridpact import Community
+from gridpact.community.actions.readings.imports.inbox import process_inbox
+from gridpact.community.actions.readings.meter_files import ImportReadings
+from gridpact.community.database.answers import ASKED, Answer, insert_answers
+from gridpact.community.database.connection import write_database
+from gridpact.community.ledger_days import energy_of
+from gridpact.community.office import Office
+from gridpact.community.readings.inbox import Reason
+from gridpact.community.views.questions import list_plain_questions
+from gridpact.core.errors import InputError
+from gridpact.energy.metering.types import AmbiguousFormatError
+from gridpact.node.signer.keyfile import unlock
+
+PROSUMER = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nAda Moser;{SUN};Erzeugung\n"
+LOAD = [100 + 7 * (slot * 5 % 23) for slot in range(96)]
+SOLAR = [max(0, 900 - 45 * abs(slot - 50)) for slot in range(96)]
+GROSS = {ADA: LOAD, SUN: SOLAR}
+NETTED = {"Ada Moser load (kWh)": LOAD, "Ada Moser PV (kWh)": SOLAR}
+
+
+def write(folder, columns, days=range(1)):
+    """Write the same quarter-hours for some days; `columns` has their Wh, and the file kWh."""
+    rows = [",".join(["time", *columns])]
+    for day in days:
+        for slot, values in enumerate(zip(*columns.values(), strict=True)):
+            time = f"{FIRST + timedelta(day)} {slot // 4:02}:{slot % 4 * 15:02}"
+            rows.append(",".join([time, *(f"{wh / 1000:.3f}" for wh in values)]))
+    folder.mkdir(exist_ok=True)
+    path = folder / f"readings-{days[0]}.csv"
+    path.write_text("\n".join(rows), "utf-8")
+    return path
+
+
+def list_held(folder):
+    """Process the inbox, check that it stores nothing, and return why it holds its files."""
+    office, before = Office.open(folder), read_state(folder)
+    report = process_inbox(office, lambda: unlock(folder / KEY), 4e9)
+    assert read_state(folder) == before
+    return [held.reason for held in report.held]
+
+
+def test_a_column_that_may_be_power_needs_its_unit_once(tmp_path):
+    folder = copy_office(new_office, tmp_path, TABLE).folder
+    columns = {"Ada Moser consumption": [4 * wh for wh in LOAD], "Sun GmbH export": SOLAR}
+    path = write(folder / "inbox", columns)
+    assert list_held(folder) == [Reason.FORMAT]
+    with pytest.raises(AmbiguousFormatError):
+        Community(folder).apply(ImportReadings([path]))
+    Community(folder).apply(ImportReadings([path], settings={"unit": "kw"}))
+    Community(folder).apply(ImportReadings([write(tmp_path, columns, [1])]))
+    assert energy_of(Office.open(folder), "m1", FIRST + timedelta(1)).points[0].taken_wh == LOAD
+
+
+def test_gross_values_are_answered_once_for_the_same_metering_points(tmp_path):
+    folder = copy_office(new_office, tmp_path, PROSUMER).folder
+    Community(folder).apply(ImportReadings([write(tmp_path, GROSS | {ADA: [0] * 96})]))
+    path = write(folder / "inbox", GROSS, [1])
+    assert list_held(folder) == [Reason.DOUBT]
+    apply_after_stop(folder, ImportReadings([path]), "gross_values")
+    assert list_plain_questions(Office.open(folder)) == []
+    Community(folder).apply(ImportReadings([write(tmp_path, GROSS, [2])]), strict=True)
+    join(Office.open(folder), f"{PROSUMER}Ada Moser;{BEN};Verbrauch\n")
+    more = write(tmp_path, GROSS | {BEN: LOAD[::-1]}, [3])
+    apply_after_stop(folder, ImportReadings([more]), "gross_values")
+
+
+@pytest.mark.parametrize(("columns", "accept"), [(NETTED, []), (GROSS, ["gross_values"])])
+def test_an_import_settles_a_stored_question_about_gross_values(tmp_path, columns, accept):
+    office = copy_office(new_office, tmp_path, PROSUMER)
+    with write_database(office.folder) as db:
+        insert_answers(db, [Answer("full-feed-in:m1", "m1", f"{ADA} {SUN}", ASKED, "", FIRST)])
+    assert [item.id for item in list_plain_questions(office)] == ["full-feed-in:m1"]
+    Community(office.folder).apply(ImportReadings([write(tmp_path, columns)]), accept=accept)
+    assert list_plain_questions(Office.open(office.folder)) == []
+
+
+def test_generation_that_would_be_billed_as_no_feed_in_is_a_question(tmp_path):
+    folder = copy_office(new_office, tmp_path, PROSUMER).folder
+    path = write(tmp_path, {"Ada Moser import (kWh)": LOAD, "Ada Moser PV (kWh)": SOLAR})
+    settings = {"columns.Ada Moser PV (kWh)": "generation"}
+    apply_after_stop(folder, ImportReadings([path], settings=settings), "energy_miscounted")
+
+
+@pytest.mark.parametrize(
+    ("columns", "codes"),
+    [
+        ({ADA: [4 * wh for wh in LOAD], SUN: SOLAR}, ["constant_factor"]),
+        ({ADA: [10 * wh for wh in LOAD], SUN: SOLAR}, ["constant_factor", "unusual_amount"]),
+        ({ADA: SOLAR, SUN: LOAD}, ["swapped_directions", "night_feed_in"]),
+    ],
+)
+def test_a_slip_is_held_and_stops_a_script(tmp_path, columns, codes):
+    folder = copy_office(new_office, tmp_path, TABLE).folder
+    Community(folder).apply(ImportReadings([write(tmp_path, GROSS, range(7))]), strict=True)
+    path = write(folder / "inbox", columns, [7])
+    assert list_held(folder) == [Reason.OUTLIER]
+    apply_after_stop(folder, ImportReadings([path]), *codes)
+
+
+def test_a_thousandfold_meter_is_rejected_in_its_first_import(tmp_path):
+    folder = copy_office(new_office, tmp_path, TABLE).folder
+    path = write(tmp_path, {f"{ADA} (kWh)": [1000 * wh + 1 for wh in LOAD], f"{SUN} (kWh)": SOLAR})
+    before = read_state(folder)
+    with pytest.raises(InputError):
+        Community(folder).apply(ImportReadings([path]))
+    assert read_state(folder) == before
