@@ -36,6 +36,8 @@ Ben Kern;{};Verbrauch;24.09.2024;Weg 2;4020;Linz;ben@example.org;AT4832000000123
 Ben Kern;{};Einspeisung;24.09.2024;Weg 2;4020;Linz;ben@example.org;AT483200000012345864;
 Cleo Größ;{};Verbrauch;24.09.2024;Weg 3;4020;Linz;;;
 """
+OWN_PLANT = "--accept", "gross_values"
+"""The answer that Ben's plant has its own grid connection."""
 SENDER = {
     "street": "Hauptplatz 1",
     "post_code": "4020",
@@ -93,7 +95,7 @@ def read_open_items(folder: Path) -> list[str]:
 
 def bill_october(folder: Path) -> dict[str, list[object]]:
     """Correct a day of September, and close October."""
-    run_office(folder, "import", "corrected.csv", "october.csv")
+    run_office(folder, "import", "corrected.csv", "october.csv", *OWN_PLANT)
     run_office(folder, "close", "2024-10", "--date", "2024-11-04")
     return read_october(folder)
 
@@ -148,7 +150,7 @@ def admit_members(folder: Path, table: str = MEMBERS) -> None:
 def import_readings(folder: Path, first: date, days: int, extra_wh: int = 0) -> None:
     path = folder / "readings.csv"
     write_readings(path, first, days, extra_wh)
-    run_office(folder, "import", path.name)
+    run_office(folder, "import", path.name, *OWN_PLANT)
     path.unlink()
 
 

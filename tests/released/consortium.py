@@ -17,6 +17,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tests.released.community import (
+    OWN_PLANT,
     VIENNA,
     admit_members,
     at_time,
@@ -169,7 +170,7 @@ def record(folder: Path) -> None:
         admit_members(folder)
         write_readings(folder / "september.csv", date(2024, 9, 24), 10)
         for home in (SECOND, OFFICE):
-            run(folder, "community", "import", home, "september.csv")
+            run(folder, "community", "import", home, "september.csv", *OWN_PLANT)
         nodes.wait_until(lambda: are_readings_confirmed(folder))
         run_office(folder, "close", "2024-09")
         propose = ("proposal", "new", OFFICE)
@@ -191,7 +192,7 @@ def record(folder: Path) -> None:
         nodes.wait_until(lambda: has_deputy_current_copy(folder))
     write_readings(folder / "october.csv", date(2024, 10, 4), 28)
     with at_time("2024-11-01 11:00"):
-        run(folder, "community", "import", SECOND, "october.csv")
+        run(folder, "community", "import", SECOND, "october.csv", *OWN_PLANT)
     afterwards = {"trust": read_signed_trust}
     write_expected(folder, resume, afterwards, copied_files=extract_copy(folder), witness=WITNESS)
 
@@ -207,7 +208,7 @@ def resume(folder: Path) -> dict[str, list[object]]:
         # overdue after the restart, and may become final in either order.
         nodes.wait_until(lambda: list_unbilled_days(Office.open(folder / OFFICE)) == TRADED_DAYS)
         vote(folder, nodes, "approve", OPEN_PROPOSAL, NEWCOMER)
-        run_office(folder, "import", "october.csv")
+        run_office(folder, "import", "october.csv", *OWN_PLANT)
         nodes.wait_until(lambda: are_readings_confirmed(folder))
         run_office(folder, "close", "2024-10")
     return read_october(folder)

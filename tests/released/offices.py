@@ -13,6 +13,7 @@ from datetime import date, datetime, timedelta
 from pathlib import Path
 
 from tests.released.community import (
+    OWN_PLANT,
     VIENNA,
     admit_members,
     at_time,
@@ -158,7 +159,7 @@ def resume_trading(
 ) -> dict[str, list[object]]:
     """Trade the members' last day, and close October."""
     run_office(folder, "advance", "2024-10-04")
-    run_office(folder, "import", "october.csv")
+    run_office(folder, "import", "october.csv", *OWN_PLANT)
     after_import(folder)
     run_office(folder, "advance", "2024-11-03")
     run_office(folder, "close", "2024-10")
@@ -199,6 +200,6 @@ def resume_contracts(folder: Path) -> dict[str, list[object]]:
     with at_time("2024-10-24 10:00"):
         run_office(folder, "contract accept", "m2.3", "Cleo Größ")
     with at_time("2024-11-04 10:00"):
-        run_office(folder, "import", "october.csv")
+        run_office(folder, "import", "october.csv", *OWN_PLANT)
         run_office(folder, "close", "2024-10")
     return read_october(folder)

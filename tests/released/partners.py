@@ -12,6 +12,7 @@ from pathlib import Path
 from tests.released.books import edit_settings
 from tests.released.community import (
     MEMBERS,
+    OWN_PLANT,
     admit_members,
     at_time,
     create_community,
@@ -79,6 +80,6 @@ def resume(folder: Path) -> dict[str, list[object]]:
     """Restart three of the four validators, and close October."""
     choose_free_ports(folder)
     with run_nodes(folder, "2024-11-04 10:05", OFFICE, SECOND, FOURTH):
-        run_office(folder, "import", "october.csv")
+        run_office(folder, "import", "october.csv", *OWN_PLANT)
         run_office(folder, "close", "2024-10")
     return read_october(folder)

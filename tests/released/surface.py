@@ -39,7 +39,7 @@ SAMPLES = {
     "run": "village/scenario.toml --out out",
     "audit": "out/ledger",
     "community members": "sonnfeld members.csv",
-    "community import": "sonnfeld corrected.csv october.csv",
+    "community import": "sonnfeld corrected.csv october.csv --accept gross_values",
     "community close": "sonnfeld 2024-10 --date 2024-11-04",
     "community invoices": "sonnfeld",
     "community account": "sonnfeld m1 2024",

@@ -16,6 +16,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from tests.released.community import (
+    OWN_PLANT,
     VIENNA,
     admit_members,
     at_time,
@@ -110,7 +111,7 @@ def import_confirmed(
     path = folder / "readings.csv"
     write_readings(path, first, days, extra_wh)
     for home in (SECOND, OFFICE):
-        run(folder, "community", "import", home, path.name)
+        run(folder, "community", "import", home, path.name, *OWN_PLANT)
     path.unlink()
     nodes.wait_until(lambda: are_readings_confirmed(folder))
 

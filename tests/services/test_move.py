@@ -4,7 +4,7 @@ import json
 from contextlib import closing
 from datetime import date
 
-from tests.released.community import run
+from tests.released.community import OWN_PLANT, run
 from tests.released.recordings import PASSPHRASE, copy_private
 from tests.support.moved_october import EXPECTED, RELEASED, check_october
 from tests.support.running_community import Processes
@@ -45,7 +45,7 @@ def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monke
         assert "the move is finished" in run(parent, *move)
         processes.wait_until(lambda: LAST_DAY in list_unbilled_days(Office.open(folder)))
         assert clock.today(Office.open(folder)) > LAST_DAY
-        run(parent, "community", "import", folder, "corrected.csv", "october.csv")
+        run(parent, "community", "import", folder, "corrected.csv", "october.csv", *OWN_PLANT)
         run(parent, "community", "close", folder, "2024-10")
     check_october(folder, FIRST_DAY)
     numbers = [point_id(held.point) for p in read_people(folder) for held in p.member.holdings]

@@ -5,7 +5,7 @@ import shutil
 from datetime import date
 
 import pytest
-from tests.released.community import read_open_items, run, write_statement
+from tests.released.community import OWN_PLANT, read_open_items, run, write_statement
 from tests.released.recordings import PASSPHRASE, copy_private
 from tests.support.moved_october import EXPECTED, RELEASED, check_october
 from tests.unit.apps.cli.small_run import call
@@ -47,7 +47,7 @@ def parent(moved, tmp_path, monkeypatch):
 
 def test_the_next_month_bills_each_day_once_with_the_next_numbers(parent):
     run(parent, "community", "advance", "sonnfeld", "2024-11-01T02:00")
-    run(parent, "community", "import", "sonnfeld", "corrected.csv", "october.csv")
+    run(parent, "community", "import", "sonnfeld", "corrected.csv", "october.csv", *OWN_PLANT)
     run(parent, "community", "close", "sonnfeld", "2024-10")
     check_october(parent / "sonnfeld", FIRST_DAY)
     report = json.loads(
