@@ -7,7 +7,7 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.timeline import Value, read_timeline
-from gridpact.community.members.timeline import Entry
+from gridpact.community.members.timeline import Entry, find_first_invoiced_day
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -20,16 +20,13 @@ KEY = "grid_co2_g_per_kwh"
 
 def build_entry(office: Office) -> Entry | None:
     """Return the factor's entry in the timeline, or None if it has never been set."""
-    settings = office.settings
-    value: Value | None = settings.grid_co2_g_per_kwh
+    value: Value | None = office.settings.grid_co2_g_per_kwh
     if value is None:  # A factor that is removed and entered again must still get its first day.
         value = read_timeline(office.folder).get(KEY)
     if value is None:
         return None
-    # It decides no amount, so only invoices depend on the earlier value.
-    since = min((settings.days_of(period)[0] for period in office.issued_periods()), default=None)
     subject = Message("CO₂ of electricity from the grid")
-    return Entry.from_setting((KEY,), subject, value, since)
+    return Entry.from_setting((KEY,), subject, value, find_first_invoiced_day(office))
 
 
 def read_grid_factor(office: Office) -> GridFactor | None:

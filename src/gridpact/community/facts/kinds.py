@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from gridpact.community.facts.assumptions import CARBON, COMPARISON_PRICES
 from gridpact.community.facts.base import FactKind
-from gridpact.community.facts.carbon import CARBON
 from gridpact.community.facts.fee_groups import FEE_GROUPS
 from gridpact.community.facts.fees import FEES
 from gridpact.community.facts.holdings import HOLDINGS
@@ -29,6 +29,7 @@ KINDS: tuple[FactKind[Any], ...] = (
     FEES,
     FEE_GROUPS,
     VAT_STATUSES,
+    COMPARISON_PRICES,
     CARBON,
 )
 """The kinds in the order in which their differences are listed."""

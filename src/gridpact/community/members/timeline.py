@@ -190,6 +190,11 @@ def list_point_entries(
         )
 
 
+def find_first_invoiced_day(office: Office) -> date | None:
+    """Return the first day of the earliest closed period, if there is one."""
+    return min((office.settings.days_of(name)[0] for name in office.issued_periods()), default=None)
+
+
 def find_start(holdings: Iterable[Holding]) -> date:
     """Return the first day of some holdings, or the latest date if there are none."""
     return min((holding.first_day for holding in holdings), default=date.max)
