@@ -261,7 +261,16 @@ def test_a_backup_has_no_usable_key_and_its_node_starts_with_the_office_key(fold
 
 def test_euros_in_place_of_cents_are_rejected_or_reported(folder, tmp_path):
     assert "nobody could trade" in reject("terms", folder, "retail=0.29")
-    shown = run("community", "terms", folder, "feed_in=0.08")
+    shown = run(
+        "community",
+        "terms",
+        folder,
+        "feed_in=0.08",
+        "--accept",
+        "low_price",
+        "--accept",
+        "large_change",
+    )
     assert "! feed_in=0.08 is less than one cent per kWh; for 8 cents" in shown
     founding = ("community", "init", tmp_path / "new", "--name", "N", "--market", "auction")
     for option, text in (("--term=retail=0.32", "nobody could"), ("--carbon=0.2", "like kg")):
