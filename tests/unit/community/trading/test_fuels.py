@@ -74,7 +74,7 @@ def test_a_certified_plant_gets_its_fuel_from_the_first_open_day(tmp_path):
     (finding,) = (f for f in plan(folder, table("technology", "gas")).findings if "fuel" in f.code)
     assert (finding.code, finding.level) == ("fuel_was_certified", "confirm")
     assert finding.values["energy"] == {"energy_wh": 16_000}
-    admit(folder, table("technology", "gas"))
+    run("community", "members", folder, tmp_path / "members.csv", "--accept", finding.code)
     assert read_fuels(folder) == [Fuel(str(day(2)), "gas", 610_000)]
     assert not plan(folder, TABLE).preview.remarks
     run("community", "advance", folder, day(6))
