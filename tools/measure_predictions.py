@@ -173,7 +173,8 @@ def run_community(street: Street, market: str, folder: Path) -> Path:
             morning = datetime.combine(day + timedelta(1), IMPORT_TIME)
             run_command("advance", office, f"{morning:%Y-%m-%dT%H:%M}")
         file = write_meters(folder / f"{day}.csv", street, [day])
-        run_command("import", office, file, "--set", "unit=kwh")
+        # Some of the measured homes have days without any consumption.
+        run_command("import", office, file, "--set", "unit=kwh", "--accept", "unusual_amount")
     if is_trading:
         run_command("advance", office, days[-1] + timedelta(5))  # A day is final after three more.
     return office

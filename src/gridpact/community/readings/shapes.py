@@ -143,7 +143,8 @@ class _Meters:
             if not norm or _needs_refresh(norm, (day - norm_day).days, total):
                 known = {near: known[near] for near in find_nearest(known, day, HISTORY_DAYS)}
                 norm, norm_day = _find_norm(known, day, series[1]), day
-            if total.shape.never_falls:
+            # The wind can rise all day too, but the sum of a register's values is far higher.
+            if total.shape.never_falls and total.energy_wh > SCALE_FACTOR * norm.energy_wh:
                 code = "register_as_energy"
             elif _has_scaled_resolution(total, norm):
                 code = "constant_factor"

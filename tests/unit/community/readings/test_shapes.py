@@ -139,6 +139,11 @@ def test_a_households_dim_week_warns_unless_all_roofs_are_dim():
     assert check_shapes(members, new, stored) == []
 
 
+def test_the_wind_may_rise_all_day():
+    rising = [3 * hour**2 for hour in range(24)]
+    assert check(FEED_IN, [[900] * 24] * 10, rising) == []
+
+
 def test_a_water_wheel_may_run_at_night():
     assert check(FEED_IN, [[900] * 24] * 10, [900] * 24) == []
 
