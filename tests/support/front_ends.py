@@ -33,12 +33,13 @@ class Program:
         self.shown = set()
         """The codes of the findings that the user has seen, with the number of their step."""
 
-    def do(self, action, command=None, page=None, *, exit_code=0):
+    def do(self, action, command=None, page=None, *, exit_code=0, accept=()):
         """Carry out an action, given also as a command's words and as a function of `Pages`."""
+        command = command and [*command, *(f"--accept={code}" for code in accept)]
         codes = self.try_own_way(command, page, exit_code)
         channel = "python" if codes is None else self.channel
         if codes is None:
-            receipt = self.community.apply(action, self.community.plan(action))
+            receipt = self.community.apply(action, self.community.plan(action), accept=accept)
             codes = [finding.code for finding in receipt.findings]
         self.shown |= {(len(self.steps), code) for code in codes}
         self.steps.append((action, channel))

@@ -248,6 +248,7 @@ def correct_the_past(user):
         lambda pages: pages.submit(
             path, f"{path}/rows", member=ada, text="Refund", amount="-1.50", row_period=PERIOD
         ),
+        accept=["correction_pending"],
     )
     user.do(
         manual_rows.WithdrawManualRow(1),
@@ -342,6 +343,7 @@ def collect_payments(user):
         lambda pages: [
             pages.post(opening, text=text, day=str(DAY), preview=seen) for seen in ("", digest)
         ],
+        accept=["opening_after_invoice"],
     )
     action = SetShares(text, DAY, "earlier")
     fields = {"text": text, "day": str(DAY), "kind": "earlier"}

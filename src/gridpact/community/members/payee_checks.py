@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level
@@ -13,6 +14,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.community.member_types import Member
+
+_SIMILARITY_MIN = 0.75
+"""It joins Meier and Maier, but neither Maria and Martin nor Huber and Gruber."""
 
 
 def check_new_names(pairs: Sequence[tuple[Member, Member]]) -> Iterator[Finding]:
@@ -26,7 +30,7 @@ def check_new_names(pairs: Sequence[tuple[Member, Member]]) -> Iterator[Finding]
         "moved in, end the membership and add a new member instead."
     )
     renamed = [(old.name, new.name) for old, new in pairs if old.name != new.name]
-    strangers = [(old, new) for old, new in renamed if not _split(old) & _split(new)]
+    strangers = [(old, new) for old, new in renamed if not _share_a_word(old, new)]
     for old, new in strangers:
         change = Message("{old} gets the name {new}.", old=old, new=new)
         yield Finding("member_renamed", Level.CONFIRM, join_messages(" ", change, text))
@@ -62,5 +66,7 @@ def check_new_accounts(pairs: Sequence[tuple[Member, Member]]) -> Iterator[Findi
         yield Finding("bank_account_changed", Level.WARNING, text)
 
 
-def _split(name: str) -> set[str]:
-    return set(re.findall(r"\w+", name.casefold()))
+def _share_a_word(old: str, new: str) -> bool:
+    """Return whether two names have a word in common, even if its spelling was corrected."""
+    old_words, new_words = (re.findall(r"\w+", name.casefold()) for name in (old, new))
+    return any(get_close_matches(word, new_words, cutoff=_SIMILARITY_MIN) for word in old_words)

@@ -326,8 +326,8 @@ def test_a_member_whose_debt_was_written_off_gets_no_refund_for_it(close_june):
     assert plan(office, BEN, LATE) == ([], [])
 
 
-def set_opening(office, text, day=date(2026, 5, 31)):
-    Community(office.folder).apply(SetOpeningBalances(text, day))
+def set_opening(office, text, day=date(2026, 5, 31), accept=()):
+    Community(office.folder).apply(SetOpeningBalances(text, day), accept=accept)
     return Office.open(office.folder)
 
 
@@ -458,7 +458,7 @@ def test_a_correction_names_the_documents_of_an_erased_member(close_june):
 def test_a_written_off_opening_balance_is_neither_changed_nor_paid_in_cash(close_june):
     office = close_june()
     community, key = Community(office.folder), unlock(office.folder / KEY)
-    community.apply(SetOpeningBalances("Ben Kern;100", LATE))
+    community.apply(SetOpeningBalances("Ben Kern;100", LATE), accept=["opening_after_invoice"])
     community.apply(WriteOff(["opening-m3"]))
     before = account_items(office := Office.open(office.folder))
     with pytest.raises(InputError) as changed:

@@ -161,7 +161,7 @@ def test_cancelled_documents_whose_money_is_at_the_bank_hold_no_payout(close_jun
 def test_an_opening_debt_holds_payouts_but_a_carried_invoice_does_not(close_june):
     office = close_june(fee_per_month=0.6, minimum_amount=1)
     assert plan(office, SUN, LATE) == ([-160], [])
-    office = set_opening(office, "Sun GmbH;0.50", date(2026, 7, 10))
+    office = set_opening(office, "Sun GmbH;0.50", date(2026, 7, 10), ["opening_after_invoice"])
     assert list_held(office, date(2026, 7, 10)) == []
     assert list_held(office, date(2026, 7, 11)) == [(euros(160), "opening-m2")]
 

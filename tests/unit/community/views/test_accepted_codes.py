@@ -90,12 +90,20 @@ def test_a_doubtful_member_table_stops(office, table, code):
     "table",
     [
         TABLE.replace("Ada Moser", "Ada Kern"),
+        TABLE.replace("Ada Moser", "A. Mooser"),
         TABLE.replace(ADA_IBAN, NEW_IBAN),
         add_column("Teilnahmefaktor", "100", "100", "1 %"),
         add_column("USt-Status", "", "Landwirt", ""),
         f"{TABLE}\n4;Eva Roth;AT{9:031};Verbrauch;01.09.2026;;{NEW_IBAN};M-4;01.08.2026",
     ],
-    ids=["marriage", "another bank", "stated percent", "details follow later", "new member"],
+    ids=[
+        "marriage",
+        "spelling",
+        "another bank",
+        "stated percent",
+        "details follow later",
+        "new member",
+    ],
 )
 def test_an_ordinary_change_of_members_raises_no_question(office, table):
     before = list_members(office)

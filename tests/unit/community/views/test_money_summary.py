@@ -122,7 +122,9 @@ def test_every_front_end_shows_the_same_summary(mode, request, tmp_path):
 
 def test_fees_and_manual_rows_count_but_balances_and_write_offs_do_not(books):
     assert list_savings(books.folder) == [ADA_SAVES - 500, SUN_SAVES - 500]
-    books.apply(SetOpeningBalances("Ada;10", PAID))
+    Community(books.folder).apply(
+        SetOpeningBalances("Ada;10", PAID), accept=["opening_after_invoice"]
+    )
     books.apply(RecordCashPayment("2027-0001", 600, PAID))
     books.apply(WriteOff(["2027-0001"]))
     summary = summarize(books.folder)

@@ -183,7 +183,8 @@ def test_a_row_never_replaces_the_correction_of_an_open_day(open_folder):
     end_days_until(open_folder, DAYS[0])
     correct(open_folder, 10)
     assert add(open_folder, -16) == REPLACED
-    [finding] = Community(open_folder).apply(AddManualRow("Ada", -16, "Other", NOVEMBER)).findings
+    other = AddManualRow("Ada", -16, "Other", NOVEMBER)
+    [finding] = Community(open_folder).apply(other, accept=["correction_pending"]).findings
     assert finding.message.parameters["amount"].amount_nano == -320_000_000
     assert close(open_folder) == [-48]
 
