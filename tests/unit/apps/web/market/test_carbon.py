@@ -109,7 +109,7 @@ def test_untraced_energy_is_estimated_unless_it_may_be_from_a_fuel(folder):
     assert (own.mass_ug, own.is_estimated, own.market_based_ug) == (5_400_000_000, False, None)
     # The day's term is 400 g/kWh, and the office's setting replaces it.
     assert compute(0)[:3] == (5_800_000_000, True, ["2026-11-30"])
-    assert compute(0, 100_000).mass_ug == 5_500_000_000
+    assert compute(0, lambda _: 100_000).mass_ug == 5_500_000_000
     assert compute(1) is None
 
 
