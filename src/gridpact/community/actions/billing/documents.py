@@ -55,7 +55,7 @@ from gridpact.community.trading.market_days import project_billing
 from gridpact.community.trading.terms import warn_of_low_prices
 from gridpact.community.trading.unconfirmed_days import check_billed_days, check_released_days
 from gridpact.community.views.backups.office_copy import check_copied, read_status, require_copied
-from gridpact.community.views.billing.checks import check_drafts
+from gridpact.community.views.billing.checks import STATEMENT_CODES, check_drafts
 from gridpact.community.views.questions import apply_answers, check_questions
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
@@ -118,7 +118,8 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             billed, _ = project_billing(office, plan_days(office, self.period))
             tasks = plan_issue(billed, self.period, bills)
             findings += check_limit(project_vat_declaration(billed), tasks)
-        return Plan(bills, findings, hash_documents(documents))
+        deferred = [item for item in findings if item.code in STATEMENT_CODES]
+        return Plan(bills, findings, hash_documents(documents), deferred=deferred)
 
     def apply(self, session: Session, preview: list[ClosedBill]) -> ActionOutcome[IssuedFiles]:
         """Issue the documents."""

@@ -107,7 +107,7 @@ class ApproveRun(Action[Proposal, Report]):
         balance = check_balance(office, self.period, closing.preview)
         findings = [*closing.findings, *balance, *about_bank]
         # After a restore, the members may have the documents too.
-        deferred = [item for item in about_bank if item.code != "restored"]
+        deferred = [*closing.deferred, *(item for item in about_bank if item.code != "restored")]
         digest = compute_digest([closing.digest, earlier, [*map(hash_finding, findings)]])
         return Plan(Proposal(closing, earlier, questions), findings, digest, deferred=deferred)
 

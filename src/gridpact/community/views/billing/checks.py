@@ -61,6 +61,8 @@ SILENT_HOURS = 24
 """The hours without a device's readings in a period that raise a question; fewer are ordinary."""
 NAMED_MAX = 10
 """The number of unusual amounts that are named; the others are counted."""
+STATEMENT_CODES = ("statement_gap", "balance_differs")
+"""The findings of `check_statements`, which hold back bank files but no documents."""
 _ON_DOCUMENTS = {"estimated_values", "marked_values"}
 """Findings that `close` has given and the documents state, so that paying does not repeat them."""
 _read_totals, _read_periods = cache_query(select_totals), cache_query(select_reference_periods)
