@@ -52,9 +52,9 @@ class CopiedOffice:
         self.code, self.target = (parent / "code.txt").read_text(), Target(str(self.disk))
         self.apply(ChooseTarget(self.target))
 
-    def apply(self, action, folder=None):
+    def apply(self, action, folder=None, accept=()):
         """Apply an action, and return the codes of its findings."""
-        receipt = Community(folder or self.folder).apply(action)
+        receipt = Community(folder or self.folder).apply(action, accept=accept)
         return {finding.code for finding in receipt.findings}
 
     def copy(self, folder=None):

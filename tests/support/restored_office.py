@@ -42,10 +42,10 @@ def build_consortium(parent, rules=6):
     return folder
 
 
-def do(folder, action):
+def do(folder, action, accept=()):
     """Plan and apply an action, and return its receipt."""
     community = Community(folder)
-    return community.apply(action, community.plan(action))
+    return community.apply(action, community.plan(action), accept=accept)
 
 
 def back_up(folder):

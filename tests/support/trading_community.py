@@ -51,14 +51,14 @@ def state_solar(table):
     return "\n".join([f"{header};Technologie", *rows, ""])
 
 
-def admit(folder, table=TABLE):
+def admit(folder, table=TABLE, *options):
     """Read a member table. The first plants are solar, where the community has to know that."""
     office = Office.open(folder)
     if (office.market.carbon or office.settings.certificates) and not read_people(folder):
         table = state_solar(table)
     path = folder.parent / "members.csv"
     path.write_text(table, encoding="utf-8")
-    return run("community", "members", folder, path)
+    return run("community", "members", folder, path, *options)
 
 
 def found(parent, market="auction", *options, table=TABLE):

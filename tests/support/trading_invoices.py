@@ -63,8 +63,8 @@ def write_day(parent, number, sun=1.5):
     return path
 
 
-def report(folder, number, sun=1.5):
-    return run("community", "import", folder, write_day(folder.parent, number, sun))
+def report(folder, number, sun=1.5, options=()):
+    return run("community", "import", folder, write_day(folder.parent, number, sun), *options)
 
 
 def offer_premium(folder):
@@ -105,7 +105,8 @@ def invoice_november(parent, *options):
     trade(folder, 30, 12)
     report(folder, 29)
     catch_up(folder, 32, 1)
-    run("community", "close", folder, "2026-11")
+    # Most days of this month have no file.
+    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
     return folder
 
 

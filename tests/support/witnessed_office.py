@@ -59,9 +59,9 @@ class Witnessed:
         """Like `trade`, but skip all hours except the last. A day is final three days after it."""
         trading_invoices.catch_up(self.office, number, hour)
 
-    def report(self, number, sun=1.5):
+    def report(self, number, sun=1.5, options=()):
         """Import a day's file in the office, and return the output."""
-        return trading_invoices.report(self.office, number, sun)
+        return trading_invoices.report(self.office, number, sun, options)
 
     def confirm(self, *numbers, differing=None):
         """Let the witness confirm the ledger's readings of some days, without reading any file.

@@ -54,7 +54,7 @@ def test_a_repeated_id_returns_the_first_outcome(community):
     first, again = (community.apply(payment, request_id="receipt 7") for _ in range(2))
     assert (first.is_repeated, again.is_repeated, again.summary) == (False, True, first.summary)
     assert read_open_cents(community) == 86
-    community.apply(payment)
+    community.apply(payment, accept=["cash_repeated"])
     community.apply(RecordCashPayment(BEN, 20, TODAY), request_id="receipt 7")
     assert read_open_cents(community) == 56
     assert [row.author for row in community.list_history("Ben Kern")] == ["script"] * 3

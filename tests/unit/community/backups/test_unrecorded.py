@@ -141,7 +141,7 @@ def bill_july(folder):
     """Correct June's readings, and close July."""
     import_day(folder, JUNE, sun=1.0)
     import_day(folder, JULY)
-    do(folder, ClosePeriod("2026-07"))
+    do(folder, ClosePeriod("2026-07"), accept=["first_day_missing"])
 
 
 def read_balances(folder):
@@ -203,7 +203,7 @@ def test_recovered_documents_are_sent_only_on_request_and_the_rest_is_explained(
     assert "documents of 0 periods" in run("community", "status", restored)
     outcome = do(restored, RecoverDocuments())
     assert "entries_not_recovered" in {finding.code for finding in outcome.findings}
-    outcome = do(restored, RecoverDocuments(accepted=["all"]))
+    outcome = do(restored, RecoverDocuments(accepted=["all"]), accept=["entry_accepted"])
     assert "entries_not_recovered" not in {finding.code for finding in outcome.findings}
     office = Office.open(restored)
     letters = letters_of(office, "2026-06")
@@ -298,7 +298,7 @@ def test_corrections_on_lost_documents_and_after_them_are_billed_once(folder):
         import_day(office, JUNE, sun=0.5)
     # The documents' charts showed the earlier readings, so no draft has their hashes.
     assert do(restored, RecoverDocuments()).result == []
-    do(restored, RecoverDocuments(accepted=["all"]))
+    do(restored, RecoverDocuments(accepted=["all"]), accept=["entry_accepted"])
     assert list_ids(restored) == []
     for office in (folder, restored):
         bill_july(office)
@@ -321,7 +321,7 @@ def test_a_pdf_brings_back_rows_that_the_backup_does_not_know(folder, monkeypatc
     assert do(restored, RecoverDocuments()).result == []
     assert do(restored, RecoverDocuments(pdfs)).result == ["2026-0001"] * has_stored_form
     assert not has_stored_form or len(dues(Office.open(restored))) == 1
-    do(restored, RecoverDocuments(accepted=["all"]))
+    do(restored, RecoverDocuments(accepted=["all"]), accept=["entry_accepted"])
     result = compute_result(read_records(Office.open(restored)), 2026)
     assert ("2026-0001" in result.unknown_rows) != has_stored_form
     assert read_money(restored)[1] == read_money(folder)[1]
@@ -345,8 +345,12 @@ def test_a_pdf_brings_back_rows_that_the_backup_does_not_know(folder, monkeypatc
 def test_a_manual_booking_that_is_repeated_after_a_restore_is_on_the_ledger_once(folder, action):
     do(folder, ClosePeriod("2026-06"))
     backup = back_up(folder)
-    do(folder, action)
-    do(restored := restore(backup, folder), action)
+    do(folder, action, accept=["large_write_off"])
+    do(
+        restored := restore(backup, folder),
+        action,
+        accept=["large_write_off", "booking_taken_as_repeated"],
+    )
     assert (read_money(restored), list_ids(restored)) == (read_money(folder), [])
 
 
@@ -358,9 +362,9 @@ def test_a_recovered_correction_lowers_its_write_off_again(folder, real_pdfs, st
     do(folder, ClosePeriod("2026-06"))
     write_off = WriteOff(["2026-0001"])
     if steps == "recover":
-        do(folder, write_off)
+        do(folder, write_off, accept=["large_write_off"])
     backup = back_up(folder)
-    do(folder, write_off)
+    do(folder, write_off, accept=["large_write_off"])
     import_day(folder, JUNE, sun=0.5)
     import_day(folder, JULY)
     do(folder, ClosePeriod("2026-07"))
@@ -373,7 +377,11 @@ def test_a_recovered_correction_lowers_its_write_off_again(folder, real_pdfs, st
     }
     restored = restore(backup, folder)
     for step in steps.split():
-        do(restored, actions[step])
+        do(
+            restored,
+            actions[step],
+            accept=["large_write_off", "booking_taken_as_repeated", "entry_accepted"],
+        )
     assert sorted(read_money(restored)[1]) == sorted(read_money(folder)[1])
     assert (read_balances(restored), list_ids(restored)) == (read_balances(folder), [])
 
@@ -384,7 +392,7 @@ def list_adas(folder):
 
 def recover_all(restored, folder):
     pdfs = read_pdfs(folder, *(item.number[-4:] for item in list_adas(folder)))
-    return do(restored, RecoverDocuments(pdfs, accepted=["all"]))
+    return do(restored, RecoverDocuments(pdfs, accepted=["all"]), accept=["entry_accepted"])
 
 
 @pytest.mark.parametrize("is_repeated", [False, True])
@@ -405,13 +413,13 @@ def test_the_replacement_of_a_recovered_invoice_keeps_its_rows(
     recover_all(restored, folder)
     if is_repeated:
         # The other members' invoices were accepted without their PDFs.
-        findings = do(restored, CorrectPeriod("2026-06", [fact])).findings
+        findings = do(restored, CorrectPeriod("2026-06", [fact]), accept=["rows_unknown"]).findings
         assert "rows_unknown" in {finding.code for finding in findings}
     june, july = list_adas(restored)
     for document in (july, june):
         do(restored, CancelDocument(document.number))
     for period in ("2026-07", "2026-06"):
-        do(restored, ClosePeriod(period))
+        do(restored, ClosePeriod(period), accept=["setting_differs"])
     replacements = [item for item in list_adas(restored) if item.replaces]
     assert sum(item.total_cents for item in replacements) == june.total_cents + july.total_cents
 
@@ -472,7 +480,7 @@ def test_a_row_that_is_entered_again_under_another_id_is_billed_once(folder, rea
 
 @pytest.mark.parametrize("newer", [("m3", 100, "Key"), ("m1", 350, "Rent")])
 def test_a_late_pdf_restores_a_row_whose_id_was_billed_again(folder, real_pdfs, newer):
-    do(restored := lose_row(folder), RecoverDocuments(accepted=["all"]))
+    do(restored := lose_row(folder), RecoverDocuments(accepted=["all"]), accept=["entry_accepted"])
     assert do(restored, AddManualRow(*newer)).result == 1
     bill_july(restored)
     assert do(restored, RecoverDocuments(read_pdfs(folder, "0001"))).result == ["2026-0001"]
@@ -483,7 +491,7 @@ def test_a_late_pdf_restores_a_row_whose_id_was_billed_again(folder, real_pdfs, 
 
 def test_a_late_pdf_frees_a_row_that_the_accepted_document_took(folder, real_pdfs):
     do(restored := lose_row(folder), AddManualRow("m1", 100, "Key"))
-    outcome = do(restored, RecoverDocuments(accepted=["all"]))
+    outcome = do(restored, RecoverDocuments(accepted=["all"]), accept=["entry_accepted"])
     assert list_row_codes(outcome) == ["row_taken_as_billed"]
     do(restored, RecoverDocuments(read_pdfs(folder, "0001")))
     assert list_waiting(restored) == [("m1", 100, "Key")]
@@ -491,12 +499,12 @@ def test_a_late_pdf_frees_a_row_that_the_accepted_document_took(folder, real_pdf
 
 @pytest.mark.parametrize("is_replaced", [False, True])
 def test_a_replacement_asks_before_it_leaves_out_an_unknown_row(folder, real_pdfs, is_replaced):
-    do(restored := lose_row(folder), RecoverDocuments(accepted=["all"]))
+    do(restored := lose_row(folder), RecoverDocuments(accepted=["all"]), accept=["entry_accepted"])
     do(restored, CancelDocument("2026-0001"))
     closing_june = ClosePeriod("2026-06")
     assert list_row_codes(Community(restored).plan(closing_june)) == ["row_left_out"]
     if is_replaced:
-        do(restored, closing_june)
+        do(restored, closing_june, accept=["row_left_out"])
     assert do(restored, RecoverDocuments(read_pdfs(folder, "0001"))).result == ["2026-0001"]
     assert list_row_codes(Community(restored).plan(closing_june)) == []
     assert list_waiting(restored) == ([] if is_replaced else [("m1", 350, "Rent")])
@@ -566,7 +574,7 @@ def test_a_document_is_recovered_once_its_opening_balance_is_entered(folder, rea
     restored, recovery = restore(backup, folder), RecoverDocuments(read_pdfs(folder, "0001"))
     assert "earlier_amount_unknown" in {item.code for item in do(restored, recovery).findings}
     assert list_adas(restored) == []
-    do(restored, opening)
+    do(restored, opening, accept=["booking_taken_as_repeated"])
     assert do(restored, recovery).result == ["2026-0001"]
     assert sorted(read_money(restored)[1]) == sorted(read_money(folder)[1])
 
@@ -590,7 +598,7 @@ def test_a_manual_booking_warns_if_it_takes_the_place_of_a_lost_payment(folder):
             client.post("/office/payments/opening", data={"text": credit.text, "day": str(JUNE)}),
         )
     assert ['data-finding="booking_taken_as_repeated"' in page.text for page in pages] == [True] * 2
-    do(restored, credit)
+    do(restored, credit, accept=["booking_taken_as_repeated"])
     book_payment(restored)
     assert (list_ids(restored), read_balances(restored)[0]) == ([], 10 * 10**9)
 
@@ -668,7 +676,7 @@ def test_forged_entries_are_reversed_and_bill_nobody(folder):
         Run(Office.open(folder), 8, 3)
     assert list_codes(error) == {"entries_unrecorded"}
 
-    run("community", "reverse", folder, "all")
+    run("community", "reverse", folder, "all", "--accept", "entry_reversed")
     assert list_ids(folder) == []
     for office in (folder, honest):
         join(Office.open(office), NEW_TABLE)
@@ -704,11 +712,11 @@ def test_the_approval_of_a_reversal_outlasts_the_booking_of_payments(folder, bui
     for number in (2, 3):
         run("proposal", "approve", folder, 1, "--key", key_of(built, number))
     with pytest.raises(InputError) as error:
-        do(folder, ReverseEntries(["all"]))
+        do(folder, ReverseEntries(["all"]), accept=["entry_reversed"])
     assert list_codes(error) == {"approval_waiting"}
     run("approval", "approve", folder, "m3-1", "--key", key_of(built, 2))
     run("approval", "book", folder)  # as a running server does after each approval
-    do(folder, ReverseEntries(["m3:bookings"]))
+    do(folder, ReverseEntries(["m3:bookings"]), accept=["entry_reversed"])
     assert (list_ids(folder), read_balances(folder)) == ([], [before[0] + MILLION, *before[1:]])
 
 
@@ -723,7 +731,7 @@ def test_a_forged_booking_stays_listed_while_real_payments_are_booked(folder, is
     steal(folder, (Kind.DEPOSIT, Deposit("m1", 0), MoneyPayload(MILLION, "gift")))
     paid_nano = book_payment(folder)
     assert list_ids(folder) == ["m1:bookings"]
-    do(folder, ReverseEntries(["m1:bookings"]))
+    do(folder, ReverseEntries(["m1:bookings"]), accept=["entry_reversed"])
     assert (list_ids(folder), read_balances(folder)[0]) == ([], before + paid_nano)
 
 
@@ -732,7 +740,7 @@ def test_a_close_is_completed_after_others_took_its_numbers_and_names(folder, mo
         patch.setattr(Office, "write", lambda *_: None)
         do(folder, ClosePeriod("2026-06"))
     forge_document(folder, "m2", "2026-06", 5)
-    do(folder, ReverseEntries(["m2/2026-06"]))
+    do(folder, ReverseEntries(["m2/2026-06"]), accept=["entry_reversed"])
     do(folder, ClosePeriod("2026-06"))
     assert list_ids(folder) == []
     assert sum(read_balances(folder)) == -sum(d.cents for d in dues(Office.open(folder))) * 10**7
@@ -751,7 +759,7 @@ def test_members_who_joined_or_were_erased_after_the_backup_are_listed(folder):
     assert list_ids(restored) == ["m5", "m4"]
     with pytest.raises(InputError):
         do(restored, ReverseEntries(["m4"]))
-    do(restored, EraseMember("m4"))
+    do(restored, EraseMember("m4"), accept=["erasure_final"])
     join(Office.open(restored), TABLE + f"\n5;Jo Neu;AT{'0' * 30}5;Verbrauch;01.09.2026;;;;")
     assert list_ids(restored) == []
     assert {person.member.name: person.id for person in read_people(restored)}["Jo Neu"] == "m5"

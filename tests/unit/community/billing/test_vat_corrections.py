@@ -262,8 +262,8 @@ def test_a_markets_rows_are_divided_by_the_amounts_of_their_slots(tmp_path):
     books, expected = Books(folder), Books(copytree(folder, tmp_path / "right"))
     edit_settings(expected.office, vat=change_on(30))
     for own in (books, expected):
-        own.close(NOVEMBER)
+        own.close(NOVEMBER, accept=["market_estimates"])
     correct(books, change_on(30))
     trading_invoices.trade(folder, 33, 1)
-    books.close(DECEMBER)
+    books.close(DECEMBER, accept=["market_estimates"])
     assert_alike(books, expected, cents=2)  # Each row of a market is rounded by itself.

@@ -91,7 +91,7 @@ def template(tmp_path_factory):
     with restore_clock():
         community = Community(tmp_path_factory.mktemp("books") / "c")
         build(community)
-        community.run("close", "2024-12", "--date", "2025-01-03")
+        community.run("close", "2024-12", "--date", "2025-01-03", "--accept", "unusual_total")
         references = {number: row["reference"] for number, row in community.invoices().items()}
         community.import_statement(
             f"16.12.2024;{references['2024-0001']} {ADA_IBAN};4,66",

@@ -277,7 +277,7 @@ def test_replacements_and_new_names_leave_a_locked_year_alone(german):
     reference = german.invoices()["2024-0001"]["reference"]
     german.import_statement(f"16.12.2024;{reference} {ADA_IBAN};1,00")
     german.today = date(2025, 1, 20)
-    german.run("lock", "2024")
+    german.run("lock", "2024", "--accept", "unmatched_entries", "--accept", "statement_needed")
     before = export("2024")
     join(Office.open(german.folder), MEMBERS.replace("Ada Moser", "Ada Berg"))
     german.run("cancel", "2024-0001")

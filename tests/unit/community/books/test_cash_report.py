@@ -107,7 +107,7 @@ def test_payments_are_listed_by_purpose_with_their_vat(community):
     community.run("entry add", "Postage", "--cost", "2", "--date", "2024-12-22")
     community.run("entry add", "Mistake", "--cost", "9", "--date", "2024-12-22")
     community.run("entry reverse", "C3")
-    community.run("bank write-off", "2025-0006")
+    community.run("bank write-off", "2025-0006", "--accept", "large_write_off")
     first, second = read_cash(community, 2024), read_cash(community, 2025)
     assert list_rows(first, "income") == [
         ("invoices", "", 586),
@@ -240,7 +240,7 @@ def test_locking_warns_of_a_year_that_differs_from_the_bank(new, balance, codes)
 
 def test_the_journal_names_documents_and_has_no_english_key(community, tmp_path):
     enter(community, "2025-01-15", "Ada Moser;3")
-    community.run("bank write-off", "2025-0006")
+    community.run("bank write-off", "2025-0006", "--accept", "large_write_off")
     community.run("bank undo", "E5")
     community.run("books", 2025, "--out", tmp_path / "books")
     text = (tmp_path / "books/journal.csv").read_text("utf-8-sig")

@@ -29,7 +29,7 @@ def test_a_cash_entry_is_added_recategorized_and_reversed(community):
 def test_an_entry_of_a_locked_year_keeps_its_category(community):
     community.run("entry add", "Postage", "--cost", "12,50")
     community.today = date(2026, 1, 20)
-    community.run("lock", "2025")
+    community.run("lock", "2025", "--accept", "statement_needed")
     assert community.call("entry categorize", "C1", "Office").code == 2
     assert summarize(community)[0] == {"Postage": -1250}
 

@@ -134,7 +134,7 @@ def test_a_write_off_lowers_both_parts_in_proportion(start, status, parts):
     reference = find_credit_note(books).reference
     if parts == 2:
         books.apply(RecordCashPayment(reference, 595, FEBRUARY))
-    books.apply(WriteOff([reference]))
+    books.apply(WriteOff([reference]), accept=["large_write_off"])
     assert check_year(books, 2027) == -LOST_CENTS[status] // parts
     books.apply(UndoBookings([read_records(books.office).reductions[0].voucher]))
     assert compute_result(read_records(books.office), 2027).vat_payable_cents == 0
@@ -144,7 +144,7 @@ def test_a_write_off_lowers_both_parts_in_proportion(start, status, parts):
 @pytest.mark.parametrize(("old", "new"), [(NEVER, STARTS), (STARTS, ENDS), (ENDS, ALWAYS)])
 def test_a_corrected_day_of_change_leaves_the_locked_year_alone(start, old, new, producer):
     books = start(old, producer)
-    books.apply(LockYear(2026))
+    books.apply(LockYear(2026), accept=["statement_needed"])
     rows = compare_with_books(books.folder, "skr03", 2026).rows
     edit_settings(books.office, vat=new)
     receipt = books.apply(CorrectPeriod(NOVEMBER, ["vat"]))
@@ -194,7 +194,7 @@ def test_the_books_and_the_files_agree_after_any_changes(start, seed):
         books.close(period)
         items = [item for item in account_items(books.office) if item.member.name == "Sun"]
         if rng.random() < 0.2 and (unpaid := [x.reference for x in items if x.open_cents]):
-            books.apply(WriteOff(unpaid))
+            books.apply(WriteOff(unpaid), accept=["large_write_off"])
             is_written_off = True
     lost_cents = check_year(books, 2026) + check_year(books, 2027)
     untaxed = {ALWAYS: [], STARTS: suns[:1], ENDS: suns[1:], NEVER: suns}[status]

@@ -26,7 +26,7 @@ def test_cancel_close_and_invoices(community):
     report = json.loads(outcome.out)
     assert [row["total_cents"] for row in report["invoices"]] == [10834, -10834]
     assert Path(report["file"]).is_file()
-    report = community.json("close", "2024-12")
+    report = community.json("close", "2024-12", "--accept", "unusual_total")
     assert report["new"] == ["2025-0012"]
     assert len(report["files"]) == len(report["invoices"]) == 6
     report = community.json("invoices")

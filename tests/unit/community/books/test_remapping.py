@@ -111,7 +111,9 @@ def test_money_received_despite_the_stated_direction_is_asked_about(
 ):
     path = tmp_path / "statement.csv"
     path.write_text("Datum;Betrag" + "".join(f"\n16.01.2025;{n},00" for n in amounts.split()))
-    findings = community.json("bank import", path, "--direction", direction)["findings"]
+    findings = community.json(
+        "bank import", path, "--direction", direction, "--accept", "direction_unused"
+    )["findings"]
     assert ("direction_unused" in [item["code"] for item in findings]) == is_unused
 
 

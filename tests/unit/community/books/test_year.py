@@ -106,7 +106,7 @@ def test_invoice_list_has_each_payment_state(community):
         ("2025-0010", 811, "overdue"),
     ]
     community.run("pay", "--refund", "2025-0008")  # Sun's fee is overdue
-    community.run("pay")
+    community.run("pay", "--accept", "unusual_total")
     assert community.invoices()["2025-0008"]["state"] == "under_way"
 
 

@@ -174,7 +174,9 @@ def test_a_replacement_adopts_no_edit_from_before_the_cancellation(
         reword(monkeypatch)
     rule = PriceRule(Office.open(folder))
     assert rule.choose(DAYS[1]) == rule.get_billed(DAYS[1])
-    Community(folder).apply(ClosePeriod(NOVEMBER))
+    Community(folder).apply(
+        ClosePeriod(NOVEMBER), accept=["setting_adopted", "setting_differs", "fee_without_members"]
+    )
     replacement = issued_documents(Office.open(folder))[-1].document
     assert replacement.replaces
     assert replacement.total_cents == invoice.total_cents

@@ -98,7 +98,16 @@ def test_an_edit_is_billed_only_once_its_proposal_is_enacted(tmp_path):
     assert preview(folder) == ({9_000_000, 20_000_000}, {})
 
     configure(folder, {MONTHLY: 0, ("fees", "entry"): None})
-    assert "keep the agreed fees" in run("community", "close", folder, PERIOD)
+    assert "keep the agreed fees" in run(
+        "community",
+        "close",
+        folder,
+        PERIOD,
+        "--accept",
+        "fees_not_agreed",
+        "--accept",
+        "first_day_missing",
+    )
     documents = [item for *_, item in issued_documents(Office.open(folder))]
     billed = {line.price_micro for item in documents for line in item.lines if line.is_fee}
     assert billed == {9_000_000, 20_000_000}
@@ -118,7 +127,7 @@ def test_a_yearly_fee_for_producers_waits_for_rules_8(tmp_path, monkeypatch):
     approve_by_partners(folder, 2)
     configure(folder, {("fees", "dues", "role"): None})
     assert preview(folder) == ({300_000_000}, {"fees_not_agreed": "confirm"})
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, "--accept", "fees_not_agreed")
     documents = [item for *_, item in issued_documents(Office.open(folder))]
     assert [line.net_cents for item in documents for line in item.lines if line.is_fee] == [30000]
 

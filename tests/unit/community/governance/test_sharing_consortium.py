@@ -263,7 +263,16 @@ def test_the_deputy_takes_over_bills_on_and_erases_a_member(tmp_path, monkeypatc
             run("community", "bank", "write-off", new, item.document.number)
     documents = issued_documents(Office.open(new))
     number = next(item.document.number for item in documents if item.member == "m1")
-    run("community", "forget", new, "Ada")
+    run(
+        "community",
+        "forget",
+        new,
+        "Ada",
+        "--accept",
+        "erasure_final",
+        "--accept",
+        "erasure_ends_days",
+    )
     assert closure_key("m1") in Office.open(new).entries
     pdf = old / "documents" / "2026-11" / f"{number}.pdf"
     done = call("verify", pdf, "--validators", consortium.witness, "--json")

@@ -62,9 +62,9 @@ def read_changes(folder):
     return [notice.to_json().get("changed_fields", {}) for notice in notices]
 
 
-def close(folder, day=DAY):
+def close(folder, day=DAY, options=()):
     take(Office.open(folder), day_file(folder.parent, day))
-    run("community", "close", folder, f"{day:%Y-%m}")
+    run("community", "close", folder, f"{day:%Y-%m}", *options)
 
 
 def rename_unrecorded(folder):
@@ -107,7 +107,7 @@ def test_one_notice_names_the_changed_fields_and_documents_prove_them(tmp_path, 
     join(Office.open(folder), write_table("Eva", OTHER_IBAN, vat))
     assert read_changes(folder) == [{"m1": ["name"], "m2": ["iban", "vat"]}]
     assert "m2 (IBAN" in str(summarize(folder)[-1].text)
-    close(folder)
+    close(folder, options=["--accept", "shared_iban"])
     assert {document.kind: list_proved(document, files) for document, files in attachments} == {
         "invoice": {"buyer name", "buyer iban"},
         "self_billed": {"seller name", "seller iban"},
@@ -215,7 +215,16 @@ def test_nothing_on_the_ledger_confirms_a_guess_of_an_erased_seller(tmp_path, at
     secrets = [salts["m2"], stored.name, stored.iban]
     assert find_files(folder / LEDGER, secrets)
     move_clock(date(2027, 6, 1))
-    run("community", "forget", folder, "Sun")
+    run(
+        "community",
+        "forget",
+        folder,
+        "Sun",
+        "--accept",
+        "erasure_final",
+        "--accept",
+        "erasure_ends_days",
+    )
     assert find_files(folder, secrets) == []
     assert read_changes(folder) == [{}]  # The partners still have to acknowledge the change.
     # The buyer's records keep the invoice's hash, which even a guess of all its text cannot match.

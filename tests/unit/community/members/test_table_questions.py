@@ -4,12 +4,12 @@ from datetime import date
 
 import pytest
 from tests.support.community_folder import ADA, BEN, BOOKED, SUN, days_file
+from tests.support.questions import apply_as_person
 from tests.unit.apps.web.office_client import clicking
 
 from gridpact import Community
 from gridpact.community.actions.billing.issuance.close import preview
 from gridpact.community.actions.corrections.timeline import SetFirstDay
-from gridpact.community.actions.execution import require_no_warnings
 from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.members.edits import EraseMember, ImportMembers
 from gridpact.community.actions.questions import LeaveAsItIs
@@ -33,26 +33,29 @@ ACCOUNT = {"IBAN": "AT483200000012345864"}
 MANDATE = ACCOUNT | {"mandate date": "2026-01-01"}
 
 
+REVERSALS = "mandate_restored", "table_reverts_member"
+
+
 def list_ids(folder):
     names = (question.id for question in list_questions(Office.open(folder)))
     return [name for name in names if name.startswith(("table:", "first-day:", "column:"))]
 
 
-def enter(folder, *changes):
+def enter(folder, *changes, asks=()):
     """Import a table with a row for each change to Ada's, and return the open questions."""
     rows = [ROW | change for change in (*changes, PLANT)]
     header = list(dict.fromkeys(key for row in rows for key in row))
     lines = [header, *([str(row.get(key, "")) for key in header] for row in rows)]
     path = folder.parent / "members.csv"
     path.write_text("\n".join(map(";".join, lines)), "utf-8")
-    Community(folder).apply(ImportMembers(path))
+    apply_as_person(folder, ImportMembers(path), *asks)
     return list_ids(folder)
 
 
-def start(office, first_row, key=SharingKey.STATIC):
+def start(office, first_row, key=SharingKey.STATIC, asks=()):
     folder = office.folder.parent / "static"
     create_community(folder, (office.folder / SETTINGS).read_text("utf-8"), Founding(key=key), None)
-    enter(folder, first_row)
+    enter(folder, first_row, asks=asks)
     Community(folder).apply(ImportReadings([days_file(folder.parent / "days.csv", DAYS)]))
     return folder
 
@@ -81,10 +84,11 @@ def test_an_older_table_is_asked_about_until_it_is_undone_or_confirmed(
 ):
     folder, question = start(office, older), f"table:{subject}:m1"
     assert enter(folder, newer) == []
-    assert enter(folder, older) == enter(folder, older) == [question]
+    for _ in range(2):
+        assert enter(folder, older, asks=REVERSALS) == [question]
     assert bool(check_restored_accounts(Office.open(folder))) == (subject in {"mandate", "iban"})
     assert enter(folder, newer) == []
-    assert enter(folder, older) == [question]
+    assert enter(folder, older, asks=REVERSALS) == [question]
     Community(folder).apply(LeaveAsItIs(question))
     assert enter(folder, older) == []
 
@@ -93,27 +97,29 @@ def test_lost_days_need_no_history_and_a_return_asks_nothing(office):
     left = {"to": DAYS[2]}
     folder = start(office, left)
     for change in ({"to": ""}, {"from": ""}, {"from": DAYS[1]}, {"state": "requested"}):
-        assert enter(folder, left | change) == ["table:days:m1"]
+        assert enter(folder, left | change, asks=REVERSALS) == ["table:days:m1"]
         assert enter(folder, left) == []
     assert enter(folder, left, {"from": "2027-03-01"}) == []
 
 
 def test_an_unread_column_of_factors_is_asked_about(office):
-    folder = start(office, {"Participation factor": "50%", "Fixed share": ""})
+    folder = start(
+        office, {"Participation factor": "50%", "Fixed share": ""}, asks=["column_doubtful"]
+    )
     assert list_ids(folder) == ["column:Participation factor"]
 
 
 @pytest.mark.parametrize("label", ["Individual price", "Individueller Preis", "Own price"])
 def test_an_unread_column_named_like_the_form_s_price_is_asked_about(office, label):
-    assert list_ids(start(office, {label: "0.2"})) == [f"column:{label}"]
+    assert list_ids(start(office, {label: "0.2"}, asks=["column_doubtful"])) == [f"column:{label}"]
 
 
 def test_erasure_deletes_the_replaced_values(office):
     folder = start(office, {})
     for change in (MANDATE, {}, MANDATE):
-        enter(folder, {}, JOINER | change | {"state": "refused"})
+        enter(folder, {}, JOINER | change | {"state": "refused"}, asks=REVERSALS)
     assert list_ids(folder)
-    Community(folder).apply(EraseMember("Ben"))
+    Community(folder).apply(EraseMember("Ben"), accept=["erasure_final"])
     assert not read_replaced_values(folder)
 
 
@@ -153,20 +159,13 @@ def test_a_remark_on_a_member_is_a_warning_only_when_that_member_changes(office)
     assert list_levels() == [Level.WARNING]
 
 
-def test_a_strict_script_stops_only_at_the_questions_of_earlier_releases(office):
+def test_each_open_question_about_a_table_stops_the_close(office):
     folder = start(office, {"share": "100%", "to": DAYS[2], "price": 0.12})
     change = {"share": "25%", "Participation factor": "50%", "price": 0.12}
-
-    def check_strictly():
-        findings = check_questions(Office.open(folder), "2026-11")
-        require_no_warnings(Plan(None, findings), "strict")
-        return {finding.code for finding in findings}
-
-    enter(folder, change)
-    assert check_strictly() == {"first_day_missing", "column_doubtful", "table_reverts_member"}
-    enter(folder, change | {"price": 0.14})
-    with pytest.raises(InputError):
-        check_strictly()
+    enter(folder, change, asks=["column_doubtful", "table_reverts_member"])
+    plan = Plan(None, check_questions(Office.open(folder), "2026-11"))
+    codes = {finding.code for finding in plan.questions}
+    assert codes == {"first_day_missing", "column_doubtful", "table_reverts_member"}
 
 
 @pytest.mark.parametrize(

@@ -459,7 +459,7 @@ def test_a_written_off_opening_balance_is_neither_changed_nor_paid_in_cash(close
     office = close_june()
     community, key = Community(office.folder), unlock(office.folder / KEY)
     community.apply(SetOpeningBalances("Ben Kern;100", LATE), accept=["opening_after_invoice"])
-    community.apply(WriteOff(["opening-m3"]))
+    community.apply(WriteOff(["opening-m3"]), accept=["large_write_off"])
     before = account_items(office := Office.open(office.folder))
     with pytest.raises(InputError) as changed:
         community.apply(SetOpeningBalances("Ben Kern;10", LATE))

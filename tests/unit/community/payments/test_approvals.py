@@ -36,6 +36,7 @@ from gridpact.node.signer.keyfile import unlock
 
 VALIDATORS = "--local-validators", 4
 PERIOD, DAY = "2026-11", date(2026, 12, 2)
+ESTIMATES = "--accept", "market_estimates"
 
 
 @pytest.fixture(scope="module")
@@ -92,7 +93,7 @@ def test_an_ordinary_month_needs_no_approval_even_under_a_limit_of_zero(folder):
     for validator in (2, 3):
         run("proposal", "approve", folder, 1, "--key", key_of(folder, validator))
     assert get_limit_nano(Office.open(folder).view) == 0
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *ESTIMATES)
     (invoice,) = list_documents(folder, "m1")
     assert any(line.is_fee for line in invoice.lines)
     assert all(line.vat.rate_permille == 200 for line in invoice.lines)
@@ -102,7 +103,7 @@ def test_an_ordinary_month_needs_no_approval_even_under_a_limit_of_zero(folder):
     report(folder, 29, sun=1.0)
     for number in (invoice.number, list_documents(folder, "m2")[-1].number):
         run("community", "cancel", folder, number)
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *ESTIMATES)
     assert list_documents(folder, "m1")[-1].total_cents < invoice.total_cents
     catch_up(folder, 34, 1)
     close_december(folder)
@@ -116,13 +117,13 @@ def test_a_close_waits_without_taking_a_number_and_finishes_once_approved(folder
     plan = ClosePeriod(PERIOD).plan(Office.open(folder), DAY)
     assert [item.code for item in plan.findings].count("approval_needed") == 1
     for _ in range(2):
-        assert "m3-1" in list_stops("community", "close", folder, PERIOD)
+        assert "m3-1" in list_stops("community", "close", folder, PERIOD, *ESTIMATES)
     assert (issued_documents(Office.open(folder)), list_states(folder)) == ([], {"m3-1": "waiting"})
     assert "request m3-1" in run("community", "status", folder)
     report(folder, 29, sun=1.4)  # The office is not blocked.
     assert "validator-2" in list_stops("approval", "approve", folder, "m3-1")
     answer(folder, "approve", "m3-1")
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *ESTIMATES)
     numbers = [item.document.number for item in issued_documents(Office.open(folder))]
     assert numbers == [f"2026-{serial:04}" for serial in range(1, len(numbers) + 1)]
     (booking,) = read_list(folder)["bookings"]
@@ -132,11 +133,13 @@ def test_a_close_waits_without_taking_a_number_and_finishes_once_approved(folder
     (invoice,) = list_documents(folder, "m3")
     plan = WriteOff([invoice.number]).plan(Office.open(folder), DAY)
     assert "approval_needed" in [item.code for item in plan.findings]
-    assert "m3-2" in list_stops("community", "pay", folder, "--write-off", invoice.number)
+    assert "m3-2" in list_stops(
+        "community", "pay", folder, "--write-off", invoice.number, "--accept", "large_write_off"
+    )
     assert entries_of(Office.open(folder)) == {}
     answer(folder, "approve", "m3-2")
     before = read_cents(folder, "m3")
-    run("community", "pay", folder, "--write-off", invoice.number)
+    run("community", "pay", folder, "--write-off", invoice.number, "--accept", "large_write_off")
     assert read_cents(folder, "m3") - before == invoice.total_cents
     run("community", "cancel", folder, invoice.number)  # It undoes the write-off too.
     assert list_states(folder) == {}
@@ -144,25 +147,25 @@ def test_a_close_waits_without_taking_a_number_and_finishes_once_approved(folder
 
 def test_a_rejected_row_can_be_withdrawn(folder):
     run("community", "row", "add", folder, "Ben Kern", "Wallbox", "--amount", 300)
-    list_stops("community", "close", folder, PERIOD)
+    list_stops("community", "close", folder, PERIOD, *ESTIMATES)
     answer(folder, "reject", "m3-1")
-    assert "validator-2" in list_stops("community", "close", folder, PERIOD)
+    assert "validator-2" in list_stops("community", "close", folder, PERIOD, *ESTIMATES)
     assert list_states(folder) == {"m3-1": "rejected"}
     run("community", "row", "withdraw", folder, 1)
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *ESTIMATES)
     assert [read_list(folder)[key] for key in ("requests", "bookings")] == [[], []]
 
 
 def test_the_server_continues_a_monthly_run_once_it_is_approved(folder):
     run("community", "row", "add", folder, "Ben Kern", "Wallbox", "--amount", 300)
-    assert "m3-1" in list_stops("community", "run", folder, PERIOD)
+    assert "m3-1" in list_stops("community", "run", folder, PERIOD, *ESTIMATES)
     answer(folder, "approve", "m3-1")
     RunWatcher(open_site(folder, unlock(folder / KEY)), "").poll()
     assert (len(list_documents(folder, "m3")), list_states(folder)) == (1, {})
 
 
 def test_a_large_overpayment_is_in_the_books_and_holds_up_no_other_member(folder):
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *ESTIMATES)
     (ada,), (ben,) = (list_documents(folder, member) for member in ("m1", "m3"))
     before = {member: read_cents(folder, member) for member in ("m1", "m3")}
     entries = [(100_000, ada.reference, ADA_IBAN), (ben.total_cents, ben.reference, "")]

@@ -16,9 +16,9 @@ from gridpact.community.views.books.records import read_records
 
 STEPS = (
     "sepa",
-    "withdraw {first}",
+    "withdraw {first} --accept file_maybe_sent",
     "sepa",
-    "not-executed 2026-0003",
+    "not-executed 2026-0003 --accept not_executed --accept statement_needed",
     "import {statement}",
     "list",
     "list --unmatched",

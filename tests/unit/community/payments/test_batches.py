@@ -95,7 +95,7 @@ def test_a_withdrawn_file_is_written_again_with_new_ids_and_what_is_open(june):
     book_entries(june, "2026-07-04", [(36, f"Part of {reference}", account)])
     assert not Run(june, 7, 5).written
     command = ["community", "pay", str(june.folder), "--not-at-bank", str(lost)]
-    output = CliRunner().invoke(app, command).output
+    output = CliRunner().invoke(app, [*command, "--accept", "file_maybe_sent"]).output
     assert f"withdrawn: {lost.name}: 2 payments, 1.92 EUR together\n" in output
     second = Run(june, 7, 5)
     assert (second.texts("InstdAmt"), second.texts("SeqTp")) == (["0.60", "0.96"], ["FRST"])

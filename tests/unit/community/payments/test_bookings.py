@@ -155,7 +155,9 @@ def test_strangers_numbers_are_stored_as_unmatched_and_decided_without_the_file(
     assert [entry["id"] for entry in listed] == ["E1", "E2", "E3"]
     assert {item["member"] for item in listed[2]["suggestions"]} == {"Ada Moser", "Ben Kern"}
     decisions = "--ignore E1 --ignore E2 --for E3=2026-0001"
-    assert "E3  €0.96 on 2026-12-10 (a.csv:4): booked on 2026-0001" in treasurer.pay(decisions)
+    assert "E3  €0.96 on 2026-12-10 (a.csv:4): booked on 2026-0001" in treasurer.pay(
+        f"{decisions} --accept transfer_diverted"
+    )
     assert treasurer.pay(decisions) == "Nothing was changed.\n"
     treasurer.check([0, 96, -160], suspense=0, other_income=-250_000, other_costs=48_000)
     assert treasurer.count("a.csv") == {"known": 3}
@@ -345,7 +347,7 @@ def test_a_restored_folder_writes_no_file_while_new_entries_are_unmatched(treasu
     assert "does not know: E2. List them" in restored.pay("")
     assert not list(restored.folder.glob("payments/*"))
     restored.pay("--ignore E2")
-    assert "send to the bank" in restored.pay("")
+    assert "send to the bank" in restored.pay("--accept restored")
     restored.pay("--undo E2")
     assert "2 unmatched bank rows" in restored.pay("")
 

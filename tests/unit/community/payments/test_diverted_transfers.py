@@ -6,7 +6,7 @@ from datetime import UTC, date, datetime
 import pytest
 from tests.support.clock import move_clock
 from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, SUN_IBAN, Run, edit_members
-from tests.support.trading_community import run
+from tests.support.trading_community import call, run
 from tests.unit.apps.web.office_client import clicking, press
 
 from gridpact.community.actions.books.entries import CategorizeEntry
@@ -112,12 +112,14 @@ def test_the_doubt_returns_before_the_debit_until_the_entry_is_matched(june, tmp
     assert not list_warned(june, CreateBankFiles())
 
 
-def test_a_script_is_warned_of_the_doubt_and_gets_its_files(june, tmp_path):
+def test_the_doubt_holds_a_scripts_files_but_not_its_invoices(june, tmp_path):
     decide(june, write_table(tmp_path, ROUNDED), ignored=["E1"])
     move_clock(TODAY)
-    result = json.loads(run("community", "run", june.folder, "2026-07", "--json"))
-    assert len(result["bank_files"]) == 2
-    assert "transfer_diverted" in [finding["code"] for finding in result["findings"]]
+    done = call("community", "run", june.folder, "2026-07", "--json")
+    result = json.loads(done.out)
+    assert (done.code, len(result["invoices"]), result["bank_files"]) == (1, 3, [])
+    accepted = run("community", "bank", "sepa", june.folder, "--accept=transfer_diverted", "--json")
+    assert len(json.loads(accepted)["files"]) == 2
 
 
 def test_the_doubt_holds_a_reminder_back(june, tmp_path):

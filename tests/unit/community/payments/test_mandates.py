@@ -3,6 +3,7 @@
 from datetime import date, datetime, time
 
 import pytest
+from tests.support.questions import apply_as_person
 from tests.support.sepa_office import (
     ADA_IBAN,
     BEN_IBAN,
@@ -17,9 +18,8 @@ from tests.support.sepa_office import (
 
 from gridpact import Community
 from gridpact.community.actions.billing.issuance.close import close
-from gridpact.community.actions.execution import require_no_warnings
 from gridpact.community.actions.members.edits import ImportMembers
-from gridpact.community.actions.payments.bank import BookPayments, CreateBankFiles
+from gridpact.community.actions.payments.bank import BookPayments
 from gridpact.community.actions.payments.returns import EnterReturnReason
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.billing.issue_log import issued_documents
@@ -229,15 +229,14 @@ def test_only_an_unknown_reason_is_replaced_and_only_by_a_known_one(june, given,
 
 @pytest.mark.parametrize("is_valid", [True, False])
 def test_a_mandate_that_an_old_table_brings_back_waits_for_the_answer(june, tmp_path, is_valid):
-    def enter(table):
+    def enter(table, *questions):
         path = tmp_path / "table.csv"
         path.write_text(table, "utf-8")
-        Community(june.folder).apply(ImportMembers(path))
+        apply_as_person(june.folder, ImportMembers(path), *questions)
 
     ended = TABLE.replace("M-1;10.01.2026", ";")
     enter(ended)
-    enter(TABLE)
-    require_no_warnings(CreateBankFiles().plan(june, date(2026, 7, 3)), "--strict")
+    enter(TABLE, "mandate_restored")
     run = Run(june, 7, 3)
     assert run.texts("DbtrAcct/Id/IBAN") == [BEN_IBAN]
     assert run.codes == ["mandate_unconfirmed"]

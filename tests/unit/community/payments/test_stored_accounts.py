@@ -235,5 +235,5 @@ def test_the_rest_of_an_advance_is_due_when_the_member_has_left(june):
     letters = community.apply(Remind()).result
     assert [letter.cents for letter in letters if letter.member == SUN] == [180]
     assert "debit_not_announced" not in list_codes()
-    community.apply(WriteOff([f"account-{SUN}"]))
+    community.apply(WriteOff([f"account-{SUN}"]), accept=["large_write_off"])
     assert not any(due.item.balance_type for due in dues(june))

@@ -102,7 +102,7 @@ def test_a_contracts_price_is_checked_in_commands_and_forms(tmp_path):
     sign_contract(office, "Ada", 60, 12)
     folder, command = office.folder, ("community", "contract")
     offer = ("Rosa", "--share", "5", "--price", "9", "--first-day", "2062-01-01", "--json")
-    done = call(*command, "offer", folder, *offer)
+    done = call(*command, "offer", folder, *offer, "--accept", "distant_start")
     assert "Check the year" in done.err
     assert json.loads(done.out)["contracts"]
     assert "typing" not in call(*command, "price", folder, "m1.1", "--price", "13").err

@@ -279,7 +279,7 @@ def test_a_refund_follows_certificates_after_the_scheme_and_ends_with_the_first_
     def read_refund_nano(kwh):
         path = write_day(tmp_path, 29)
         path.write_text(path.read_text("utf-8").replace(":00;1,000", f":00;{kwh}"), "utf-8")
-        run("community", "import", folder, path)
+        run("community", "import", folder, path, "--accept", "readings_replaced")
         return select(show(folder, "Ada Moser"), 1, "refunded_nano")["m1"][0]
 
     # Without her last day she emits 4.8 kg less, and gets 1 kg of allowances less.
@@ -316,7 +316,7 @@ def test_days_after_a_back_dated_last_day_bring_no_allowances(tmp_path):
     catch_up(folder, 32, 2)
     counts = select(show(folder), 1, "allocated_g", "emitted_g")
     assert (counts["m1"], counts["m3"][0]) == ((2500, 3200), 5000)
-    admit(folder, end_ada("01.12."))
+    admit(folder, end_ada("01.12."), "--accept", "table_reverts_member")
     assert select(show(folder), 1, "allocated_g")["m1"] == (5000,)
 
 

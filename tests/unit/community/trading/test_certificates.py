@@ -231,7 +231,7 @@ def test_premiums_of_a_day_that_is_already_billed_are_no_payments(tmp_path, monk
         trade(folder, 30, 1)
         report(folder, 29)
         trade(folder, 31, 7)
-        run("community", "close", folder, "2026-11")
+        run("community", "close", folder, "2026-11", "--accept", "market_estimates")
     trade(folder, 31, 8)
     assert read_energies(folder) == {"m1": (4_000, 0), "m3": (8_000, 0)}
     require_explained_balances(folder)
@@ -298,7 +298,7 @@ def test_a_statement_cannot_leave_out_an_archived_day(tmp_path, monkeypatch):
     monkeypatch.setitem(SCHEMES, "granular", replace(SCHEMES["granular"], valid_days=1))
     folder = start(tmp_path, "auction", "--certificates=granular", "--term=wait=1h")
     trade(folder, 33, 2)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
     end_days(Office.open(folder), unlock(folder / KEY), date(2027, 12, 1))
     with Office.open(folder).ledger() as store:
         written = write_statement(store, "m3", "2026-11")

@@ -37,7 +37,7 @@ def test_a_correction_changes_the_carbon_of_all_consumers_and_can_be_undone(tmp_
     assert read_grams(folder, "m1") == (bens + 600, bens + 600)
     assert note_carbon(Office.open(folder), "m1", [Day(day(1), 0, 0)]).parameters == {"mass": 9}
 
-    run("community", "import", folder, day_file(tmp_path, day(1)))
+    run("community", "import", folder, day_file(tmp_path, day(1)), "--accept", "readings_replaced")
     assert read_grams(folder, "m1") == (first, first)
     assert Office.open(folder).entries.get(corrected_carbon_key("m1", str(day(1)))) is None
     run("ledger", "audit", folder / "ledger")

@@ -141,7 +141,7 @@ def test_the_next_invoice_corrects_an_invoiced_month_with_vat(folder, tmp_path):
     early = shutil.copytree(folder, tmp_path / "early" / "c")
     run("community", "answer", early, ADA, "replace")
     for own in (early, folder):
-        run("community", "close", own, "2026-11")
+        run("community", "close", own, "2026-11", "--accept", "device_readings_differ")
     replacing = ImportReadings(write_files(folder), replace_devices=True)
     announced = replacing.plan(Office.open(folder), JANUARY).preview.changes
     assert [item.amount_nano < 0 for item in announced if item.member == "Ada Moser"] == [True]

@@ -127,7 +127,7 @@ def test_close_names_a_day_that_the_market_has_not_opened(traded):
 def test_a_day_with_estimates_gets_a_note(tmp_path):
     folder = start(tmp_path)
     trade(folder, 32, 1)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
     office = Office.open(folder)
     _, notes = read_days(office, read_people(folder)[0], LineKind.PURCHASE, [date(2026, 11, 29)])
     assert notes == [note_estimates(1, 1)]
@@ -228,7 +228,7 @@ def test_penalties_have_their_own_document_without_vat(tmp_path):
     trade(folder, 30, 1)
     report(folder, 29)
     catch_up(folder, 32, 1)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
     invoice, penalties = list_documents(folder, "m1")
     assert {line.vat.category for line in invoice.lines} == {"S"}
     assert [(line.item, line.vat.category) for line in penalties.lines] == [("penalty", "O")]
@@ -248,7 +248,7 @@ def test_penalties_have_their_own_document_without_vat(tmp_path):
 
     run("community", "cancel", folder, penalties.number)
     assert "statement of penalties" in run("community", "close", folder, "2026-11", "--dry-run")
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
     *_, cancellation, replacement = list_documents(folder, "m1")
     assert replacement.lines == penalties.lines
     for document in (cancellation, replacement):

@@ -290,6 +290,6 @@ def test_windows_are_kept_checked_and_erased(tmp_path):
     # Without a stored price, a bare number must not become one.
     assert call("community", "supplier", folder, "m4", "--feed-in-windows", "19").code == 2
     assert (read_supplier_history(folder), read_record(folder, "m4")) == before
-    Community(folder).apply(EraseMember("m4"))
+    Community(folder).apply(EraseMember("m4"), accept=["erasure_final"])
     assert not read_supplier_history(folder)
     assert read_record(folder, "m4") is None

@@ -29,7 +29,9 @@ def test_import_close_backup_export_and_erasure_work_beside_the_node(tmp_path):
         assert "2 documents" in run("community", "close", folder, "2026-11")
         run("community", "backup", folder, tmp_path / "backups")
         run("export", "m3", folder / "ledger", "-o", tmp_path / "ben.json")
-        assert "forgot Ben Kern" in run("community", "forget", folder, "Ben Kern")
+        assert "forgot Ben Kern" in run(
+            "community", "forget", folder, "Ben Kern", "--accept", "erasure_final"
+        )
         assert "joins: Eva" in admit(folder, table.replace("Ben Kern", "Eva Lang"))
         assert "audit ok" in run("audit", folder / "ledger")
     point = BEN.lower()

@@ -186,5 +186,5 @@ def test_a_member_enters_its_prices_which_are_exported_and_erased(books):
     assert exported["supplier_prices"]["retail_micro_per_kwh"] == 285_000
     join(books.office, write_table() + f"Ben;{BEN};Verbrauch;01.01.2099;;Weg 2;4020;Linz;;\n")
     books.apply(SetSupplierPrices("Ben", 300_000))
-    books.apply(EraseMember("Ben"))
+    books.apply(EraseMember("Ben"), accept=["erasure_final"])
     assert list(read_supplier_prices(books.folder)) == ["m1"]

@@ -18,6 +18,7 @@ from tests.support.community_folder import (
     take,
 )
 from tests.support.front_ends import open_front_end
+from tests.support.questions import apply_as_person
 from tests.support.tariff_settings import close_period, edit_settings
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, press
@@ -44,9 +45,9 @@ def write_table(office, column, ada, sun="", more=""):
     return path
 
 
-def import_table(office, *cells, **columns):
+def import_table(office, *cells, asks=(), **columns):
     action = ImportMembers(write_table(office, *cells), columns)
-    return list_warnings(Community(office.folder).apply(action).findings)
+    return list_warnings(apply_as_person(office.folder, action, *asks))
 
 
 def list_warnings(findings):
@@ -76,7 +77,7 @@ def test_a_tariff_without_a_price_is_asked_about_until_it_is_answered(office, ch
     assert import_table(office, "Tarif", "Social & <b>") == []
     month(Office.open(office.folder))
     assert list_warnings(community.plan(ClosePeriod(NOVEMBER)).findings) == ["tariff_without_price"]
-    community.apply(ClosePeriod(NOVEMBER))
+    apply_as_person(office.folder, ClosePeriod(NOVEMBER), "tariff_without_price")
     (listed,) = call("community", "status", office.folder, "--json").json["questions"]
     assert (listed["id"], listed["finding"]["code"]) == (question, "tariff_without_price")
     command = shlex.split(re.search("`([^`]*)`.$", listed["finding"]["message"])[1])
@@ -175,7 +176,8 @@ def test_the_checklist_for_a_switch_follows_an_answer(office):
 def test_an_unused_column_is_asked_about_if_money_may_depend_on_it(
     office, column, ada, sun, is_asked
 ):
-    assert import_table(office, column, ada, sun) == ["column_doubtful"] * is_asked
+    codes = ["column_doubtful"] * is_asked
+    assert import_table(office, column, ada, sun, asks=codes) == codes
     assert list_ids(office) == [f"column:{column}"] * is_asked
 
 
@@ -188,7 +190,7 @@ def test_an_unused_column_is_asked_about_if_money_may_depend_on_it(
     ],
 )
 def test_the_question_about_a_column_outlasts_other_tables_but_not_its_cause(office, remedy):
-    import_table(office, "Ende;Tel", "30.11.2026;1", ";")
+    import_table(office, "Ende;Tel", "30.11.2026;1", ";", asks=["column_doubtful"])
     import_table(office, "Ort", "Linz")
     assert [item.code for item in check_questions(office, NOVEMBER)] == ["column_doubtful"]
     remedy(office)
@@ -198,7 +200,7 @@ def test_the_question_about_a_column_outlasts_other_tables_but_not_its_cause(off
 def test_an_answered_column_and_routine_remarks_do_not_warn_again(office):
     mandate = "AT483200000012345864;01.02.2026"
     table = "IBAN;Mandatsdatum;Method of payment;Tel", f"{mandate};SEPA;1", ";;;2"
-    assert import_table(office, *table)[-1:] == ["column_doubtful"]
+    assert import_table(office, *table, asks=["column_doubtful"])[-1:] == ["column_doubtful"]
     assert list_ids(office) == ["creditor-id", "column:Method of payment"]
     leave(office, "column:Method of payment")
     edit_settings(office, creditor_id='"AT61ZZZ01234567890"')
@@ -250,7 +252,10 @@ def test_an_answer_about_plant_sizes_covers_its_members_and_no_others(tmp_path):
 def test_a_suppliers_duties_are_reported_at_each_close_until_they_are_answered(office):
     month(office)
     path = day_file(office.folder.parent, FIRST, sun=40)
-    Community(office.folder).apply(ImportReadings([path], settings={"unit": "kwh"}))
+    Community(office.folder).apply(
+        ImportReadings([path], settings={"unit": "kwh"}),
+        accept=["unusual_amount", "constant_factor"],
+    )
     office = Office.open(office.folder)
     assert list_ids(office) == ["supplier-duties"]
     assert list_warnings(ClosePeriod(NOVEMBER).plan(office, BOOKED).findings) == ["supplier_duties"]

@@ -117,7 +117,7 @@ def test_readings_and_their_corrections_are_confirmed(consortium):
     assert consortium.check() == CONFIRMED
     consortium.deliver_day()  # The first file again must not undo its correction.
     assert consortium.check() == CONFIRMED
-    consortium.report(29)
+    consortium.report(29, options=["--accept=readings_replaced"])
     assert consortium.check() == CONFIRMED | {"m2": Reason.DIFFERENT.name}
     assert consortium.failures == []
 
@@ -307,7 +307,7 @@ def test_an_erasure_is_confirmed_once_the_witness_has_nothing_of_the_member(cons
     run("community", "import", consortium.witness, write_with_plant(consortium.parent))
     assert find_traces() == ["formats/confirmed-1.toml", "values.sqlite"]
     held = consortium.deliver("held.csv", HYDRO.encode())
-    run("community", "forget", consortium.office, "Hydro")
+    run("community", "forget", consortium.office, "Hydro", "--accept", "erasure_final")
     request = Task(Kind.REQUEST_ERASURE, NameErasure("m5"), None, "erasure")
     consortium.open().write([request], unlock(consortium.office / KEY))
     (consortium.witness / LEDGER / ERASED).write_text('["m5"]')  # The validator's own part is done.

@@ -126,8 +126,8 @@ def test_the_run_offers_no_held_file(own):
 def test_the_run_asks_first_and_lists_the_other_tasks(own):
     with write_database(own) as db:
         save_doubtful_columns(db, ["Name", "Ende"], {"Ende": "to"})
-    findings = ApproveRun(JUNE).plan(Office.open(own), JULY_3).findings
-    assert (findings[-1].code, findings[-1].level) == ("question_open", "confirm")
+    plan = ApproveRun(JUNE).plan(Office.open(own), JULY_3)
+    assert [finding.code for finding in plan.questions] == ["column_doubtful"]
     with clicking(own, today=JULY_3) as office:
         page = office.get(RUN)
         assert select(page, "//*[@id='questions']//li/@data-finding") == ["column_doubtful"]

@@ -241,7 +241,13 @@ def test_an_older_folder_replaces_the_copy_only_on_request(partners, tmp_path, r
     partners.exchange()
     assert open_store(partners.third).read_head() == good
     assert (read_status(office).state, update_copy(office, key)) == ("diverged", False)
-    run("community", *{"takeover": ["takeover"], "replace": ["copy", "--replace"]}[remedy], office)
+    run(
+        "community",
+        *{"takeover": ["takeover"], "replace": ["copy", "--replace"]}[remedy],
+        office,
+        "--accept",
+        "copy_discarded",
+    )
     assert read_status(office).state == "current"
     assert (office / "launch-dismissed").exists() == (remedy == "takeover")
     assert open_store(partners.third).read_head() == open_store(office).read_head() != good
@@ -280,7 +286,9 @@ def test_an_erasure_names_the_records_that_a_takeover_has_set_aside(partners):
     admit(office, f"{TABLE}Eva Lang;;;29.11.2026;;;;;\n")
     run("community", "close", office, PERIOD)
     (office / "retired-records-1").mkdir()
-    assert "retired-records-1" in run("community", "forget", office, "Eva Lang")
+    assert "retired-records-1" in run(
+        "community", "forget", office, "Eva Lang", "--accept", "erasure_final"
+    )
 
 
 def test_traded_days_are_recovered_when_the_copy_lacks_a_close(partners):
@@ -301,7 +309,7 @@ def test_traded_days_are_recovered_when_the_copy_lacks_a_close(partners):
     with clicking(partners.deputy, can_write=False) as client:
         assert str(restore.title) in html.unescape(client.get(BACKUPS).text)
     # The close has made the days final, so the ledger lacks the readings of the charts.
-    run("community", "recover", partners.deputy, "--accept", "all")
+    run("community", "recover", partners.deputy, "--accept", "all", "--accept", "entry_accepted")
     assert not list_codes("recover", partners.deputy) & {"entries_unrecorded", "rows_unknown"}
     found = [(due.item.reference, due.cents) for due in dues(Office.open(partners.deputy))]
     assert found == expected != []
@@ -374,13 +382,15 @@ def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partner
             Community(office).apply(action)
         assert error.value.problems[0].code == "copy_unconfirmed"
     assert call("community", "remind", office).code == 2
-    assert list_codes("copy", office, "--release") == {"double_debit_risk"}
+    assert list_codes("copy", office, "--release", "--accept", "double_debit_risk") == {
+        "double_debit_risk"
+    }
     assert sorted(office.glob("payments/*")) == files
     assert "file_not_booked" in list_codes("pay", office)
     receipt = Community(office).apply(CreateBankFiles())
     assert [item.code for item in receipt.findings].count("file_not_booked") == len(files)
     for path in files:
-        run("community", "bank", "withdraw", office, path)
+        run("community", "bank", "withdraw", office, path, "--accept", "file_maybe_sent")
     assert list_earlier_files(Office.open(office), ()) == []
 
 
@@ -501,7 +511,7 @@ def test_thirty_days_after_an_erasure_no_generation_has_the_member(partners, tmp
         return any(address in piece for head in heads for _, piece in read_copy(store, head, key))
 
     partners.offline = {"validator-4"}
-    run("community", "forget", office, "Eva Lang")
+    run("community", "forget", office, "Eva Lang", "--accept", "erasure_final")
     partners.offline = set()
     partners.exchange()
     partners.pass_days(GENERATION_DAYS - 1)
@@ -529,7 +539,7 @@ def test_a_withdrawn_file_is_neither_held_back_nor_released(partners, monkeypatc
     monkeypatch.setattr(Office, "is_rehearsal", False)
     call("community", "bank", "sepa", office)
     withdrawn, *others = list_held_back(office)
-    run("community", "bank", "withdraw", office, withdrawn.name)
+    run("community", "bank", "withdraw", office, withdrawn.name, "--accept", "file_maybe_sent")
     assert list_held_back(office) == others
-    run("community", "copy", office, "--release")
+    run("community", "copy", office, "--release", "--accept", "double_debit_risk")
     assert not withdrawn.exists()

@@ -144,7 +144,7 @@ def test_a_person_can_accept_a_changed_invoice_but_no_broken_settings(partners, 
     (office / RECOVERY).write_bytes(NOISE)
     copy_checked(partners)
     assert read_partner_status(office).damaged == [FIRST, SECOND]
-    run("community", "copy", office, "--replace")
+    run("community", "copy", office, "--replace", "--accept", "copy_discarded")
     good = read_records(office)
     assert read_partner_status(office).damaged == []
     damage(office, "quotation mark")

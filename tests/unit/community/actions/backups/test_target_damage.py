@@ -106,7 +106,7 @@ def test_a_changed_sepa_file_is_held_back_until_a_person_accepts_it(site):
     path.write_bytes(edited := good.replace(b"0.96", b"9.60"))
     assert (site.copy(), list_held(site.folder)) == ({"files_damaged"}, [path.name])
     assert edited not in site.read_generations()[-1].values()
-    assert "files_damaged" not in site.apply(ReplaceCopy())
+    assert "files_damaged" not in site.apply(ReplaceCopy(), accept=["copy_discarded"])
     assert list_held(site.folder) == []
     assert site.read_generations()[-1][f"payments/{path.name}"] == edited
 
@@ -114,7 +114,7 @@ def test_a_changed_sepa_file_is_held_back_until_a_person_accepts_it(site):
 def test_a_deleted_invoice_leaves_the_copy_once_a_person_accepts_that(site):
     (site.folder / INVOICE).unlink()
     assert (site.copy(), INVOICE in site.read_generations()[-1]) == ({"files_damaged"}, True)
-    site.apply(ReplaceCopy())
+    site.apply(ReplaceCopy(), accept=["copy_discarded"])
     assert (site.copy(), INVOICE in site.read_generations()[-1]) == (set(), False)
 
 

@@ -92,7 +92,7 @@ def test_a_release_frees_only_the_present_files(site):
     with site.unplug():
         site.apply(ClosePeriod("2026-06"))
         list_stop_codes(site.apply, CreateBankFiles())
-        assert "double_debit_risk" in site.apply(ReleaseFiles())
+        assert "double_debit_risk" in site.apply(ReleaseFiles(), accept=["double_debit_risk"])
         assert (list_held(site.folder), list_suffixes(site.folder)) == ([], [".xml", ".xml"])
         assert UNCONFIRMED not in site.apply(SendDocuments("2026-06"))
         site.apply(CancelDocument("2026-0001"))
@@ -107,7 +107,7 @@ def test_an_export_waits_for_the_copy_or_a_release(billed):
         assert list_stop_codes(export, "bmd", 2026) == {UNCONFIRMED}
         billed.apply(ReleaseFiles())
         assert export("bmd", 2026).content
-        billed.apply(RecordCashPayment("2026-0001", 10, billed.today))
+        billed.apply(RecordCashPayment("2026-0001", 10, billed.today), accept=["cash_repeated"])
         assert list_stop_codes(export, "bmd", 2026) == {UNCONFIRMED}
     assert export("bmd", 2026).content
     assert read_state(billed.folder) == "current"
@@ -144,14 +144,14 @@ def test_a_disk_that_is_unplugged_during_a_check_leaves_its_mount_point_empty(si
 def test_ordinary_work_raises_no_alarm_and_the_target_shows_nothing(billed, tmp_path):
     folder = billed.folder
 
-    def apply(action):
-        assert ALARMS.isdisjoint(billed.apply(action)), action
+    def apply(action, accept=()):
+        assert ALARMS.isdisjoint(billed.apply(action, accept=accept)), action
         assert (billed.copy(), read_state(folder), list_held(folder)) == (set(), "current", [])
 
     apply(CreateBankFiles())
     collection, payout = sorted(folder.glob("payments/*"))
     payout.rename(tmp_path / "uploaded.xml")
-    apply(WithdrawBankFile(collection.name))
+    apply(WithdrawBankFile(collection.name), accept=["file_maybe_sent"])
     collection.unlink()
     apply(ImportReadings([day_file(tmp_path, date(2026, 7, 1), sun=1.5, ben=True)]))
     apply(CancelDocument("2026-0001"))

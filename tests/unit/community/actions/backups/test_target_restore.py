@@ -81,7 +81,9 @@ def test_no_generation_has_erased_data_after_30_days(site):
         return [trace for trace in traces if any(trace in content for content in files)]
 
     site.pass_days(500)
-    assert {"copy_behind", "files_damaged"}.isdisjoint(site.apply(EraseMember("Ben Kern")))
+    assert {"copy_behind", "files_damaged"}.isdisjoint(
+        site.apply(EraseMember("Ben Kern"), accept=["erasure_final", "erasure_ends_days"])
+    )
     assert find_files(site.folder, traces) == []
     site.pass_days(29)
     assert (site.copy(), list_remaining()) == (set(), traces)
@@ -171,7 +173,7 @@ def test_an_older_folder_never_overwrites_the_copy_until_a_person_decides(site, 
     for number in (2, 3, 4):  # These take it past the revision of the copy.
         assert "copy_behind" in site.move_member(f"Feldweg {number}")
     assert (read_state(site.folder), site.list_heads()) == ("diverged", heads)
-    site.apply(ReplaceCopy())
+    site.apply(ReplaceCopy(), accept=["copy_discarded"])
     assert (read_state(site.folder), list_streets(site)[-1]) == ("current", 4)
     assert list_held(site.folder) == []
 

@@ -86,7 +86,7 @@ def sum_output_vat(books):
 @pytest.mark.parametrize(("old", "new", "sign"), [(STANDARD, SMALL, -1), (SMALL, STANDARD, 1)])
 def test_input_vat_follows_a_corrected_status_in_the_open_year(start, old, new, sign, is_replaced):
     books = start(old)
-    books.apply(LockYear(2026))
+    books.apply(LockYear(2026), accept=["statement_needed"])
     locked = list_results(books)[0]
     days = date(2026, 1, 1), date(2026, 12, 31)
     bookings = list_bookings(read_records(books.office), *days)
@@ -127,7 +127,7 @@ def test_a_later_credit_note_follows_the_status_of_the_days_that_it_corrects(sta
 
 def write_off_all(books):
     items = [item for item in account_items(books.office) if item.member.name == "Ada"]
-    return books.apply(WriteOff([item.reference for item in items]))
+    return books.apply(WriteOff([item.reference for item in items]), accept=["large_write_off"])
 
 
 def correct(books, fact, setting):
@@ -154,7 +154,7 @@ def test_a_written_off_invoice_is_corrected_by_its_replacement(
     start, fact, setting, credit_cents, others_cents
 ):
     books = start(STANDARD)
-    books.apply(WriteOff([ADA]))
+    books.apply(WriteOff([ADA]), accept=["large_write_off"])
     receipt = correct(books, fact, setting)
     if setting:
         assert list_cents(receipt, "corrects_write_off", "amount") == [830]
@@ -175,7 +175,7 @@ def test_a_correction_and_a_write_off_take_the_vat_back_once(
 ):
     books = start(STANDARD)
     if is_written_off_first:
-        books.apply(WriteOff([ADA]))
+        books.apply(WriteOff([ADA]), accept=["large_write_off"])
     correct(books, fact, setting)
     assert books.close(DECEMBER)["Ada", "invoice"] == -credit_cents
     if is_written_off_first:
@@ -188,8 +188,8 @@ def test_a_correction_and_a_write_off_take_the_vat_back_once(
 def test_a_correction_leaves_the_write_off_of_a_locked_year(start):
     books = start(STANDARD)
     with clock_at(date(2026, 12, 30)):
-        books.apply(WriteOff([ADA]))
-    books.apply(LockYear(2026))
+        books.apply(WriteOff([ADA]), accept=["large_write_off"])
+    books.apply(LockYear(2026), accept=["statement_needed"])
     rows = compare_with_books(books.folder, "ekr", 2026).rows
     correct(books, "fees", {"fee_per_month": 3})
     books.close(DECEMBER)
@@ -223,7 +223,7 @@ def test_the_remaining_vat_is_that_within_the_members_payments(start, seed):
             if item.open_cents > 0 and rng.random() < 0.4:
                 paid_cents += (cents := min(item.open_cents, rng.randint(1, 1200)))
                 books.apply(RecordCashPayment(item.reference, cents, today))
-            books.apply(WriteOff([item.reference]))
+            books.apply(WriteOff([item.reference]), accept=["large_write_off"])
         if rng.random() < 0.5:
             books.apply(AddManualRow("Ada", rng.randrange(1, 600), "Service"))
         correct(books, "fees", {"fee_per_month": fee})
@@ -231,7 +231,7 @@ def test_the_remaining_vat_is_that_within_the_members_payments(start, seed):
             own = [item for item in issued_documents(books.office) if item.member == "m1"]
             earlier, _, document = rng.choice(own)
             books.apply(CancelDocument(document.reference))
-            books.close(earlier)
+            books.close(earlier, accept=["setting_differs"])
         books.close(period)
     write_off_all(books)
     assert sum_output_vat(books) == pytest.approx(20 * fees[-1] + paid_cents / 6, abs=2)
@@ -315,7 +315,7 @@ def test_input_vat_follows_invoices_that_are_replaced_on_their_own_day(start):
     for invoice in books.new[:2]:
         books.apply(CancelDocument(invoice.number))
     edit_settings(books.office, vat=SMALL)
-    books.close(NOVEMBER)
+    books.close(NOVEMBER, accept=["setting_adopted"])
     assert list_results(books)[0].vat_payable_cents == 0
 
 
@@ -354,7 +354,7 @@ def test_input_vat_of_a_period_without_sales_changes_only_on_the_day_of_a_correc
     if not has_facts:  # Version 0.2 stored none.
         with write_database(books.folder) as db:
             db.execute("DELETE FROM period_facts")
-    books.apply(LockYear(2027))
+    books.apply(LockYear(2027), accept=["statement_needed"])
     edit_settings(books.office, vat=new)
     assert list_payable(books) == [first_cents, 0]
     receipt = books.apply(CorrectPeriod(DECEMBER, ["vat"]))

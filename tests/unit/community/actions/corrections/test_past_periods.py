@@ -70,10 +70,11 @@ class Books:
     def office(self):
         return Office.open(self.folder)
 
-    def close(self, period):
+    def close(self, period, accept=()):
         """Close a period, and return the totals of its new documents by member and kind."""
         before = {item.document.number for item in issued_documents(self.office)}
-        self.codes = [finding.code for finding in self.apply(ClosePeriod(period)).findings]
+        receipt = self.apply(ClosePeriod(period), accept=accept)
+        self.codes = [finding.code for finding in receipt.findings]
         self.new = [
             row.document
             for row in issued_documents(self.office)
@@ -142,9 +143,12 @@ def test_an_edit_leaves_invoiced_days_alone(books, is_upgraded):
         ("vat", "0 %", "20 %"),
         ("vat:m2", "0 %", "20 %"),
     ]
-    assert books.close(DECEMBER) == {}
+    assert books.close(DECEMBER, accept=["first_day_missing"]) == {}
     take(books.office, day_file(books.folder.parent, DAYS[0], sun=0.5))
-    assert books.close(DECEMBER) == {("Ada", "invoice"): -48, ("Sun", "self_billed"): -40}
+    assert books.close(DECEMBER, accept=["first_day_missing"]) == {
+        ("Ada", "invoice"): -48,
+        ("Sun", "self_billed"): -40,
+    }
 
 
 @pytest.mark.parametrize(
@@ -232,10 +236,13 @@ def test_fees_follow_a_late_handover_at_the_invoiced_rate(books, is_upgraded):
         forget_facts(books)
     edit_settings(books.office, fee_per_month=9)
     join(books.office, HANDOVER)
-    assert books.close(DECEMBER) == {("Ada", "invoice"): -692, ("Ben", "invoice"): 692}
+    assert books.close(DECEMBER, accept=["first_day_missing"]) == {
+        ("Ada", "invoice"): -692,
+        ("Ben", "invoice"): 692,
+    }
     books.apply(CancelDocument(books.new[1].number))
     assert books.close(DECEMBER) == {("Ben", "invoice"): 692}
-    assert books.close(JANUARY) == {}
+    assert books.close(JANUARY, accept=["first_day_missing"]) == {}
 
 
 def test_an_upgrade_accepts_fees_that_did_not_follow_a_handover(books):
@@ -254,7 +261,7 @@ def test_a_replacement_repeats_the_fees_that_an_upgrade_has_accepted(books):
     number = "2027-0001"
     for _ in range(2):  # The second replacement must not add up both cancelled invoices.
         books.apply(CancelDocument(number))
-        books.close(NOVEMBER)
+        books.close(NOVEMBER, accept=["setting_differs"])
         (invoice,) = books.new
         assert [line.net_cents for line in invoice.lines if line.is_fee] == [500]
         number = invoice.number
@@ -307,7 +314,9 @@ def test_a_replacement_adopts_only_edits_after_the_cancellation(books, setting, 
     edit_settings(books.office, **(setting if edits_first else {}))
     books.apply(CancelDocument("2027-0001"))
     join(edit_settings(books.office, **setting), write_table())
-    assert books.close(NOVEMBER) == {("Ada", "invoice"): 692 if edits_first else cents}
+    assert books.close(NOVEMBER, accept=["setting_adopted", "setting_differs"]) == {
+        ("Ada", "invoice"): 692 if edits_first else cents
+    }
     assert books.codes == ["setting_differs" if edits_first else "setting_adopted"]
 
 
@@ -316,7 +325,7 @@ def test_closing_warns_of_an_edited_price_only_if_it_is_not_billed(tmp_path, pri
     office = new_office(tmp_path, write_table())
     take(office, *(day_file(tmp_path, day) for day in DAYS))
     books = Books(edit_settings(office, shared=price).folder)
-    assert books.close(NOVEMBER)["Ada", "invoice"] == cents
+    assert books.close(NOVEMBER, accept=["setting_differs"])["Ada", "invoice"] == cents
     assert ("setting_differs" in books.codes) == (cents == 192)
 
 
@@ -328,7 +337,7 @@ def test_a_payout_counts_towards_the_replacement_of_its_credit_note(books):
     books.apply(CancelDocument("2027-0003"))
     edit_settings(books.office, delivered=11)
     books.apply(CorrectPeriod(NOVEMBER, ["prices"]))
-    assert books.close(NOVEMBER) == {("Sun", "self_billed"): 176}
+    assert books.close(NOVEMBER, accept=["setting_adopted"]) == {("Sun", "self_billed"): 176}
     (note,) = books.new
     assert (note.replaces, note.paid_cents, note.due_cents) == ("2027-0003", 160, 16)
     books.apply(CancelDocument(note.reference))
@@ -341,7 +350,7 @@ def test_a_replacement_does_not_adopt_another_members_status(books):
     books.apply(CancelDocument("2027-0001"))
     join(books.office, write_table(status="standard"))
     books.close(NOVEMBER)
-    assert (books.codes, books.close(DECEMBER)) == ([], {})
+    assert (books.codes, books.close(DECEMBER, accept=["first_day_missing"])) == ([], {})
 
 
 def test_a_manual_row_is_billed_once_with_the_vat_of_its_period(books):
@@ -354,11 +363,17 @@ def test_a_manual_row_is_billed_once_with_the_vat_of_its_period(books):
         "manual row" in str(text)
         for text in list_obstacles(books.office, Community(books.folder).list_members()[0])
     )
-    assert books.close(DECEMBER) == {("Ada", "invoice"): 1450, ("Sun", "self_billed"): 200}
+    assert books.close(DECEMBER, accept=["first_day_missing"]) == {
+        ("Ada", "invoice"): 1450,
+        ("Sun", "self_billed"): 200,
+    }
     raise_code(books.apply, WithdrawManualRow(2))
     books.apply(CancelDocument(books.new[0].number))
     books.apply(WithdrawManualRow(2))
-    assert (books.close(DECEMBER), books.close(JANUARY)) == ({("Ada", "invoice"): 250}, {})
+    assert (
+        books.close(DECEMBER, accept=["first_day_missing"]),
+        books.close(JANUARY, accept=["first_day_missing"]),
+    ) == ({("Ada", "invoice"): 250}, {})
 
 
 @pytest.mark.parametrize(
@@ -393,7 +408,9 @@ def test_a_lock_covers_earlier_years_and_asks_about_their_unmatched_entries(book
     book(books.office, [path], unlock(books.folder / KEY), date(2027, 2, 3))
     raise_code(books.plan, LockYear(2026, is_locked=False))
     assert not books.plan(LockYear(2025)).findings
-    finding, missing = books.apply(LockYear(2026)).findings
+    finding, missing = books.apply(
+        LockYear(2026), accept=["unmatched_entries", "statement_needed"]
+    ).findings
     assert missing.code == "statement_needed"
     assert (finding.code, finding.level, finding.values) == (
         "unmatched_entries",
@@ -498,7 +515,7 @@ def test_a_trading_community_corrects_its_vat(tmp_path):
     books.apply(CorrectPeriod(NOVEMBER, ["vat"]))
     refunds = {item.member.name: item.net_cents - item.total_cents for item in invoices}
     trading_invoices.trade(books.folder, 33, 1)
-    books.close(DECEMBER)
+    books.close(DECEMBER, accept=["market_estimates"])
     for document in (item for item in books.new if item.member.name in refunds):
         lines = tuple(line for line in document.lines if line.type == "vat-correction")
         assert replace(document, lines=lines).total_cents == refunds.pop(document.member.name) < 0
@@ -522,7 +539,7 @@ def test_a_farmers_correction_adopts_the_buyers_status_on_which_its_rate_depends
     table = seller_invoices.TABLE.replace("standard", "flat_rate_farmer")
     join(books.office, table.replace("013000;;;", "013000;standard;ATU13585627;"))
     books.apply(CorrectPeriod(NOVEMBER, books.list_facts()))
-    books.close(DECEMBER)
+    books.close(DECEMBER, accept=["first_day_missing"])
     (correction,) = (item for item in books.new if item.seller.name == "Sol")
     assert {line.vat.rate_permille for line in correction.lines} == {200, 130}
 
@@ -535,7 +552,7 @@ def test_a_later_cancellation_leaves_the_set_offs_of_a_locked_year_alone(books):
     books.apply(CancelDocument("2027-0003"))
     books.close(NOVEMBER)  # The new credit note is set off against Sun's overdue fee.
     move_clock(date(2028, 1, 10))
-    books.apply(LockYear(2027))
+    books.apply(LockYear(2027), accept=["statement_needed"])
     locked = read(2027)
     assert (locked.set_off_cents, locked.closing_cents) == (160, 0)
     books.apply(CancelDocument("2027-0002"))

@@ -49,9 +49,9 @@ def write_table(status="private", tariff=""):
     return "Name;Zählpunkt;Richtung;Tarif;USt-Status;von;bis;Straße;PLZ;Ort;UID\n" + "".join(rows)
 
 
-def import_table(books, **values):
+def import_table(books, accept=(), **values):
     (path := books.folder.parent / "table.csv").write_text(write_table(**values), "utf-8")
-    return books.apply(ImportMembers(path))
+    return books.apply(ImportMembers(path), accept=accept)
 
 
 @pytest.fixture(scope="module")
@@ -83,9 +83,9 @@ def read_december(books):
     take(books.office, day_file(books.folder.parent, DAYS[2], ben=True))
 
 
-def close_december(books):
+def close_december(books, accept=()):
     read_december(books)
-    return books.close(DECEMBER)
+    return books.close(DECEMBER, accept=accept)
 
 
 CHANGES = {
@@ -140,9 +140,11 @@ def test_an_undated_value_reaches_the_days_that_the_answers_name(
 
 
 @pytest.mark.parametrize("key", CHANGES)
-def test_without_an_answer_close_warns_and_a_later_answer_bills_the_difference(books, key):
+def test_after_a_close_without_the_first_day_a_later_answer_bills_the_difference(books, key):
     change(books, key)
-    assert close_december(books) == add_changes(key, days=key != "tariffs.social")
+    assert close_december(books, ["first_day_missing"]) == add_changes(
+        key, days=key != "tariffs.social"
+    )
     assert "first_day_missing" in books.codes
     assert raise_code(books.apply, BILL) == {"question_not_open"}
     assert list_ids(books) == [f"first-day:{key}"]
@@ -331,7 +333,7 @@ def test_a_left_tariff_stays_left_if_its_member_has_it_on_fewer_days(books):
     edit_table(books, f"social;;{DAYS[0]}", "social;;2026-10-30")
     edit_settings(books.office, social="{2026-01-01 = 5}")
     books.apply(LEAVE)
-    import_table(books)
+    import_table(books, accept=["table_reverts_member"])
     assert list_facts(books) == set()
     import_table(books)
     assert close_december(books)[BENS] == 40
@@ -369,7 +371,10 @@ def test_correcting_a_period_also_answers_from_which_day_a_value_holds(books, is
     if is_replaced:
         books.apply(CancelDocument("2027-0004"))
     edit_settings(books.office, fee_per_month=2)
-    books.apply(ClosePeriod(NOVEMBER) if is_replaced else CorrectPeriod(NOVEMBER, ["fees"]))
+    books.apply(
+        ClosePeriod(NOVEMBER) if is_replaced else CorrectPeriod(NOVEMBER, ["fees"]),
+        accept=["setting_adopted"],
+    )
     assert list_ids(books) == []
     assert close_december(books)[BENS] == 88 + 2 * 200
 

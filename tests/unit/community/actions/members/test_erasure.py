@@ -90,7 +90,7 @@ def test_the_history_does_not_keep_the_name_of_a_remaining_file(office):
     join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
     (inbox := office.folder / "inbox").mkdir(exist_ok=True)
     day_file(inbox, FIRST, ben=True).rename(inbox / f"{BEN}.csv")
-    receipt = Community(office.folder).apply(EraseMember("Ben Kern"))
+    receipt = Community(office.folder).apply(EraseMember("Ben Kern"), accept=["erasure_final"])
     assert any(BEN in str(finding) for finding in receipt.findings)
     assert BEN.encode() not in (office.folder / "requests.sqlite").read_bytes()
 

@@ -218,7 +218,7 @@ def test_export_and_erasure_reach_the_members_messages(office, community):
     receive(community, write_list("SENDEN_ECP", ADA, BEN))
     exported = export_member(office, read_people(office.folder)[2])["eda_messages"]
     assert [(item["point"], item["code"]) for item in exported] == [(BEN, "SENDEN_ECP")]
-    community.apply(EraseMember("m3"))
+    community.apply(EraseMember("m3"), accept=["erasure_final"])
     for path in (office.folder / EVENTS, office.folder / "inbox/imported/0.xml"):
         assert (ADA in path.read_text(), BEN in path.read_text()) == (True, False)
 

@@ -166,7 +166,14 @@ def test_sepa_files_wait_for_the_target_or_a_person(place, remedy):
     assert {path.suffix for path in place.folder.glob("payments/*")} == {".held"}
     if remedy == "plug in":
         place.plug_in()
-    result = run("copy", "c", "--json", *(["--release"] if remedy == "release" else []))
+    result = run(
+        "copy",
+        "c",
+        "--json",
+        *(["--release"] if remedy == "release" else []),
+        "--accept",
+        "double_debit_risk",
+    )
     assert result.json["held_back"] == []
     assert {path.suffix for path in place.folder.glob("payments/*")} == {".xml"}
 
@@ -228,7 +235,10 @@ def test_a_restore_continues_the_office_and_stops_the_former_folder(place, pipe)
     assert closed.json["new"][0] == "2026-0004"
     former = community("copy", "c", "--json")
     assert (former.code, former.json["state"]) == (1, "diverged")
-    assert run("copy", "c", "--replace", "--json").json["state"] == "current"
+    assert (
+        run("copy", "c", "--replace", "--json", "--accept", "copy_discarded").json["state"]
+        == "current"
+    )
 
 
 @pytest.mark.parametrize("command", [("restore", "new", "usb"), ("copy", "c", "--extract", "new")])

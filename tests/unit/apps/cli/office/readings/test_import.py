@@ -52,8 +52,11 @@ def on_a_terminal(*arguments, typed):
     return result.returncode
 
 
-def test_a_script_is_warned_of_outliers_and_continues(folder, tmp_path):
-    result = call("community", "import", folder, day_file(tmp_path, DAY, sun=20), "--json")
+def test_outliers_stop_a_script_until_it_accepts_each_question(folder, tmp_path):
+    words = "community", "import", folder, day_file(tmp_path, DAY, sun=20), "--json"
+    for options in ((), ("--accept=unusual_amount",), ("--accept=constant_factor",)):
+        assert (call(*words, *options).code, consumption_wh(folder)) == (2, None)
+    result = call(*words, "--accept=unusual_amount", "--accept=constant_factor")
     assert "Sun GmbH 1 160.0 16.0 !" in " ".join(result.err.split())
     assert [amount["outlier"] for amount in result.json["amounts"]] == [False, True]
     assert result.json["outliers"] == result.json["warnings"][:1] != []
@@ -108,11 +111,24 @@ def test_a_decision_about_a_format_is_remembered_backed_up_and_can_be_undone(fol
     result = call("community", "import", folder, first)
     assert (result.code, consumption_wh(folder)) == (2, None)
     assert all(f"--set unit={unit}" in result.err for unit in ("wh", "kwh"))
-    assert "--forget confirmed-1" in call("community", "import", folder, first, "--set=unit=wh").out
+    assert (
+        "--forget confirmed-1"
+        in call(
+            "community", "import", folder, first, "--set=unit=wh", "--accept=unusual_amount"
+        ).out
+    )
     call("community", "import", folder, second)
     assert consumption_wh(folder, DAY + timedelta(1)) == 288
 
-    call("community", "import", folder, second, "--set=unit=kwh")
+    call(
+        "community",
+        "import",
+        folder,
+        second,
+        "--set=unit=kwh",
+        "--accept=unusual_amount",
+        "--accept=readings_replaced",
+    )
     listing = call("community", "formats", folder).out
     assert ("confirmed-1" in listing, "confirmed-2" in listing) == (False, True)
     call("community", "backup", folder, tmp_path / "usb")
@@ -125,7 +141,16 @@ def test_a_decision_about_a_format_is_remembered_backed_up_and_can_be_undone(fol
 
 def test_a_terminal_asks_which_interpretation_is_right(folder, tmp_path):
     assert on_a_terminal("import", folder, ambiguous_file(tmp_path, DAY), typed="1\ny\n") == 0
-    assert call("community", "import", folder, ambiguous_file(tmp_path, FIRST)).code == 0
+    assert (
+        call(
+            "community",
+            "import",
+            folder,
+            ambiguous_file(tmp_path, FIRST),
+            "--accept=unusual_amount",
+        ).code
+        == 0
+    )
     assert consumption_wh(folder) == consumption_wh(folder, FIRST) in {288, 288_000}
 
 
@@ -137,5 +162,5 @@ def test_a_profile_that_a_user_adds_is_used(folder, tmp_path):
         f'[[columns]]\nname = "{SUN}"\nmeter = "{SUN}"\nrole = "export"\nunit = "wh"\n'
     )
     assert "logger: Our logger" in call("community", "formats", folder).out
-    call("community", "import", folder, ambiguous_file(tmp_path, DAY))
+    call("community", "import", folder, ambiguous_file(tmp_path, DAY), "--accept=unusual_amount")
     assert consumption_wh(folder) == 288

@@ -296,7 +296,18 @@ def test_a_direct_debit_that_was_taken_back_is_not_under_way(office: Office) -> 
 def test_a_document_that_counts_on_a_lost_file_is_named(office: Office) -> None:
     """With the commands that mend it."""
     office, file = cancelled_while_collected(office)
-    said = CliRunner().invoke(app, ["community", "pay", str(office.folder), "--not-at-bank", file])
+    said = CliRunner().invoke(
+        app,
+        [
+            "community",
+            "pay",
+            str(office.folder),
+            "--not-at-bank",
+            file,
+            "--accept",
+            "file_maybe_sent",
+        ],
+    )
     assert "! 2026-0004 still announces this payment." in said.output
     commands = re.findall(r"^  gridpact (.*)", said.output, re.MULTILINE)
     assert [CliRunner().invoke(app, one.split()).exit_code for one in commands] == [0, 0]

@@ -69,9 +69,9 @@ def start(parent, *rows, **settings):
     return office
 
 
-def close(office, period):
+def close(office, period, accept=()):
     """Close a period, and return the member and total of each of its documents."""
-    Community(office.folder).apply(ClosePeriod(period))
+    Community(office.folder).apply(ClosePeriod(period), accept=accept)
     documents = issued_documents(Office.open(office.folder))
     return [(item.member, item.document.owed_cents) for item in documents if item.period == period]
 
@@ -156,7 +156,7 @@ def test_the_own_iban_is_a_question_and_never_in_a_sepa_file(tmp_path):
     office = start(tmp_path, ADAS, UNMARKED)
     plan = Community(office.folder).plan(ClosePeriod(JUNE))
     assert "own_iban" in [finding.code for finding in plan.findings]
-    assert close(office, JUNE) == [("m1", 600), ("m2", 500)]
+    assert close(office, JUNE, accept=["own_iban"]) == [("m1", 600), ("m2", 500)]
     sent = Run(Office.open(office.folder), 12, 7)
     assert (sent.paths, len(sent.codes)) == ({}, 1)
     assert "own_iban" in list_codes(office)

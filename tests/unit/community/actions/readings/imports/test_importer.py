@@ -85,8 +85,10 @@ def test_a_repeated_file_warns_only_of_the_readings_that_it_replaces(tmp_path):
     assert import_files(correction, second) == (24_000, [])
     admit(folder, f"{TABLE}Ben;{BEN};Verbrauch;{day(1)}\n")
     warning = {"names": "Sun GmbH", "days": {"first_day": str(day(1)), "last_day": str(day(1))}}
-    assert import_files(first, day_file(tmp_path, day(2), sun=1, ben=True)) == (24_000, [warning])
-    assert import_files(correction) == (24_000, [warning])
+    replace = "--accept=readings_replaced"
+    changed = day_file(tmp_path, day(2), sun=1, ben=True)
+    assert import_files(first, changed, replace) == (24_000, [warning])
+    assert import_files(correction, replace) == (24_000, [warning])
 
 
 def test_replaced_readings_are_named_and_a_repeated_file_needs_confirmation(tmp_path):

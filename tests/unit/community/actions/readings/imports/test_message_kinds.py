@@ -39,7 +39,7 @@ from tests.unit.community.actions.readings.imports.test_deliveries import (
 )
 
 from gridpact.community.actions.billing.issuance.close import close
-from gridpact.community.actions.execution import perform, require_no_warnings
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.members.erasure import forget
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.requests import Request
@@ -157,7 +157,7 @@ def test_a_month_with_totals_and_a_correction_closes_without_a_decision(
     assert list_held(folder, *correction) == []
     assert ask(folder) == []
     assert not any(path.is_file() for path in (folder / "inbox").iterdir())
-    require_no_warnings(plan_close(folder), "--strict")
+    assert {finding.level for finding in plan_close(folder).findings} <= {"note"}
     assert close(Office.open(folder), "2026-11", unlock(folder / KEY), TODAY)
 
 
