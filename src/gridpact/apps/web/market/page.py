@@ -164,9 +164,13 @@ def _describe_carbon(day: MarketDay, factors: DayFactors, market: Market) -> lis
     notes = []
     if means := factors.compute_means(day.measured, is_complete=day.is_complete):
         grams = round(means[0])
-        notes.append(Message("Mix of neighbours and grid: {grams} g/kWh on average", grams=grams))
-    if market.carbon is None and not factors.mixes:
-        notes.append(Message("Only energy from the grid counts, not the neighbours' plants."))
+        note = Message("Mix of neighbours and grid: {grams} g/kWh on average", grams=grams)
+        if market.carbon is None and not factors.mixes:
+            note = Message(
+                "The grid's CO₂ per kWh consumed: {grams} g on average, without neighbours' plants",
+                grams=grams,
+            )
+        notes.append(note)
     if None in factors.mixes.values():
         notes.append(Message("The mix is hidden where it would reveal single plants' output."))
     if market.carbon is not None:  # Otherwise the factor is the office's setting.
@@ -210,7 +214,7 @@ def _list_figures(state: MarketState, day: MarketDay, context: RequestContext) -
         )
         note = translator.gettext("Public grid: {grams} g", grams=round(grid))
         if state.market.carbon is None and not state.carbon.mixes:
-            note = translator.gettext("Only from the grid, which has {grams} g", grams=round(grid))
+            note = translator.gettext("Plants not counted. Grid: {grams} g", grams=round(grid))
         figures.append(Figure(title, translator.format_number(round(intensity)), "g CO₂/kWh", note))
     if export_wh := sum(slot.export_wh for slot in day.measured):
         percent = translator.format_percent(day.shared_wh, export_wh)
