@@ -137,10 +137,11 @@ def test_the_run_asks_first_and_lists_the_other_tasks(own):
         assert (page.url.path, select(page, "//*[@id='questions']")) == (RUN, [])
 
 
-def test_a_strict_script_withdraws_a_file_and_is_warned(own):
+def test_a_script_withdraws_a_file_once_it_accepts_the_question(own):
     do(own, ApproveRun(JUNE))
     file = batches_of(Office.open(own))[0].file
     command = ["community", "bank", "withdraw", str(own), file, "--strict", "--json"]
+    command += ["--accept", "file_maybe_sent"]
     (finding,) = json.loads(CliRunner().invoke(app, command).stdout)["findings"]
     assert (finding["code"], finding["level"]) == ("file_maybe_sent", "confirm")
     assert file not in {batch.file for batch in batches_of(Office.open(own))}

@@ -94,6 +94,9 @@ def test_a_gap_is_reported_everywhere_until_its_statement_comes(office):
     (gap,) = check_statements(office)
     assert (gap.code, gap.values["difference"]["amount_nano"]) == ("statement_gap", -15 * 10**9)
     assert all(gap in findings for findings in plan_both(office))
+    actions = ClosePeriod("2026-07"), CreateBankFiles()
+    stops = [gap in action.plan(office, date(2026, 8, 3)).questions for action in actions]
+    assert stops == [False, True]
     assert str(gap) in run("community", "status", office.folder)
     with clicking(office.folder) as browser:
         for path in ("closing/2026-07/preview", "payments/files", "payments/reminders"):
