@@ -250,7 +250,7 @@ def correct_november(home: Path, mode: str) -> list[tuple[Path, str]]:
     with clock_at(trading.JANUARY), date_rehearsals_by_wall_clock():
         facts = [item.fact for item in list_differences(Office.open(folder), PERIOD)]
         community.apply(CorrectPeriod(PERIOD, facts))
-        community.apply(AddManualRow("m1", -120, "Refund", PERIOD))
+        community.apply(AddManualRow("m1", -120, "Refund", PERIOD), accept=["correction_pending"])
         community.apply(CancelDocument(before[-1].document.number))
         community.apply(ClosePeriod(PERIOD))
         community.apply(ClosePeriod("2026-12"))
