@@ -147,7 +147,7 @@ def test_a_cancelled_invoice_and_corrected_readings_change_the_saving(books):
 
 
 def test_invoiced_days_keep_their_vat_and_prices_until_they_are_corrected(books):
-    edit_settings(books.office, vat='"standard"', retail=40)
+    edit_settings(books.office, vat='"standard"', retail="{2026-01-01 = 32, 2026-12-01 = 40}")
     join(books.office, write_table(status="standard"))
     assert estimate(books.folder) == [ADA_SAVES, SUN_SAVES]
     assert list_savings(books.folder) == [ADA_SAVES - 500, SUN_SAVES - 500]
