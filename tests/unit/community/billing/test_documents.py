@@ -110,11 +110,11 @@ def test_the_grid_pays_a_farmer_the_same_vat(office: Office) -> None:
     assert (paper.total_cents, paper.elsewhere_cents) == (559, 373)
 
 
-def test_energy_that_is_taken_back_is_compared_with_nothing(office: Office) -> None:
+def test_energy_that_is_taken_back_lowers_the_saving(office: Office) -> None:
     """A month has only a correction: Ada took 6 kWh less."""
     (paper,) = documents_of(office, read_people(office.folder)[0], "2026-11", lines()[2:4], TODAY)
-    assert (paper.total_cents, paper.elsewhere_cents) == (-72, None)
-    assert not any("Verglichen" in note for note in paper.notes)
+    assert (paper.total_cents, paper.saved_cents) == (-72, -6 * (32 - 5 - 12))
+    assert any("Verglichen" in note for note in paper.notes)
 
 
 @pytest.mark.parametrize(("energy_wh", "has_note"), [(1000, False), (1034, True)])
