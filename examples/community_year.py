@@ -125,7 +125,8 @@ def main(data: Path, out: Path) -> None:
             for path, day in zip(paths, CORRECTED, strict=True):
                 write_day(path, day, days[day], halved=True)
             print("corrected:", gridpact("community", "import", folder, *paths).splitlines()[-1])
-    print(gridpact("community", "forget", folder, f"Haus {LEAVING}").splitlines()[0])
+    erasure = ("forget", folder, f"Haus {LEAVING}", "--accept", "erasure_final")
+    print(gridpact("community", *erasure))
     print(gridpact("community", "status", folder))
     print(gridpact("ledger", "audit", folder / "ledger"))
 

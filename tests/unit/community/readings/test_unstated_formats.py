@@ -5,11 +5,8 @@ from datetime import date
 import pytest
 from tests.support.clock import move_clock
 from tests.support.community_folder import ADA, TODAY, new_office
-from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.actions.readings.imports.importer import import_of
-from gridpact.community.office import Office
-from gridpact.community.readings.formats import remember_formats
 from gridpact.core.errors import InputError
 
 DAY = date(2026, 11, 30)
@@ -29,19 +26,6 @@ def readings(tmp_path):
     path = tmp_path / "ada.csv"
     path.write_text("\n".join(["meter,time,consumption", *rows]))
     return path
-
-
-def test_possible_power_is_energy_with_a_warning_until_its_format_is_confirmed(office, readings):
-    first = import_of(office, [readings], {}, estimates=False)
-    assert (first.taken_wh, len(first.doubts)) == (sum(VALUES), 1)
-    stopped = call("community", "import", office.folder, readings, "--strict")
-    assert stopped.code != 0
-    assert "--set unit=w " in stopped.out + stopped.err
-    assert Office.open(office.folder).entries == office.entries
-
-    remember_formats(office.folder, first.formats)
-    later = import_of(office, [readings], {}, estimates=False)
-    assert (later.taken_wh, len(later.doubts)) == (sum(VALUES), 0)
 
 
 def test_rows_that_are_counted_from_a_first_time_are_not_billed(office, readings, tmp_path):

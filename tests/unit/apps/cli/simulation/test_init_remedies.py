@@ -61,12 +61,12 @@ def test_energy_that_counts_twice_gets_a_remark(
 
 
 @pytest.mark.parametrize(("role", "is_doubled"), [("import", True), ("unused", False)])
-def test_an_import_warns_of_a_net_column_beside_its_import(
+def test_an_import_asks_about_a_net_column_beside_its_import(
     tmp_path: Path, role: str, is_doubled: bool
 ) -> None:
     files = write_files(tmp_path, [(ADA, "net", LOAD), (ADA, role, LOAD)])
-    result = call("community", "import", new_office(tmp_path).folder, *files, "--json")
-    assert any("c0 + " in warning for warning in result.json["warnings"]) == is_doubled
+    result = call("community", "import", new_office(tmp_path).folder, *files)
+    assert (result.code, "energy_miscounted" in result.err) == (2 * is_doubled, is_doubled)
 
 
 def test_a_short_row_becomes_a_gap_only_on_request(tmp_path: Path) -> None:
