@@ -165,6 +165,7 @@ def mark_not_executed(user, reference, day):
         MarkNotExecuted(reference),
         ["pay", "--not-executed", reference, "--json"],
         lambda pages: pages.submit(path, path),
+        accept=["not_executed"],
     )
     assert batches_of(Office.open(user.folder))[-1].unexecuted == (reference,)
 

@@ -296,6 +296,7 @@ def collect_payments(user):
         entries.CategorizeEntry(label, Category("Gifts")),
         ["entry categorize", label, "Gifts", "--json"],
         lambda pages: pages.post(f"{PAYMENTS}/entries/{label}/category", category="Gifts"),
+        accept=["transfer_diverted"],
     )
     open_cents = {item.reference: item.open_cents for item in account_items(Office.open(folder))}
     cents = open_cents[reference] - 30
@@ -320,6 +321,7 @@ def collect_payments(user):
         payments.ConfirmRefunds([reference]),
         ["pay", "--refund", reference, "--json"],
         lambda pages: pages.submit(item, f"{item}/refund"),
+        accept=["paid_after_write_off"],
     )
     files = f"{PAYMENTS}/files"
     user.do(
@@ -332,6 +334,7 @@ def collect_payments(user):
         payments.WithdrawBankFile(name),
         ["pay", "--not-at-bank", name, "--json"],
         lambda pages: pages.submit(*[f"{files}/{name}/lost"] * 2),
+        accept=["file_maybe_sent"],
     )
     text, opening = f"{find_ada(folder).id};3.50", f"{PAYMENTS}/opening"
     (balances := folder.parent / "balances.csv").write_text(text)
@@ -487,6 +490,7 @@ def erase_and_restore(user):
         lambda pages: pages.submit(
             *[f"/office/members/{eva.id}/erase"] * 2, number=eva.member.party.id
         ),
+        accept=["erasure_final"],
     )
     user.do(
         settings.ConfirmRestore("2026-0100"),
