@@ -11,8 +11,8 @@ from tests.support import community_folder
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, with_sender
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS, Office
+from gridpact.ledger.rules.fuel_history import fuel_key
 
 TABLE = (
     "Name;Zählpunkt;Richtung;von;bis;Anlage (kWp)\n"
@@ -52,9 +52,10 @@ def state_solar(table):
 
 
 def admit(folder, table=TABLE, *options):
-    """Read a member table. The first plants are solar, where the community has to know that."""
+    """Read a member table. Where technologies count and no plant has a fuel, plants are solar."""
     office = Office.open(folder)
-    if (office.market.carbon or office.settings.certificates) and not read_people(folder):
+    has_fuel = office.view.list_names(fuel_key(""))
+    if (office.market.carbon or office.settings.certificates) and not has_fuel:
         table = state_solar(table)
     path = folder.parent / "members.csv"
     path.write_text(table, encoding="utf-8")
