@@ -159,7 +159,7 @@ def test_a_late_last_day_takes_back_trades_and_banked_allowances(story, tmp_path
     assert select(shown, 2, "allocated_g", "carried_g").get("m2", (0, 0)) == (0, 0)
     require_explained_balances(folder)
     back = shutil.copytree(folder, tmp_path / "back")
-    assert "Ben Kern gets no new trades" in admit(back, TABLE)
+    assert "Ben Kern gets no new trades" in admit(back, TABLE, "--accept", "table_reverts_member")
     assert show(back)["members"] == first
     catch_up(folder, 35, 1)
     close_december(folder)

@@ -162,7 +162,7 @@ def test_a_late_last_day_takes_purchases_back_with_vat_and_without_an_approval(t
 
     # Ben had not left after all, and his invoice with the refund is replaced meanwhile.
     run("community", "cancel", folder, list_documents(folder, "m3")[-1].number)
-    admit(folder, TABLE)
+    admit(folder, TABLE, "--accept", "table_reverts_member")
     close_december(folder)
     close(Office.open(folder), "2027-01", unlock(folder / KEY), date(2027, 2, 3))
     require_explained_balances(folder)
