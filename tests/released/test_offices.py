@@ -20,11 +20,20 @@ from gridpact.ledger.carbon.days import CarbonDay, carbon_day_key
 from gridpact.ledger.rules.keys import bill_key
 
 RESUME = {"contracts": offices.resume_contracts, "books": books.resume}
+MOVED_CENT = ("42ac1a97/books", "4b147aeb/books", "c3f893a0/books")
+"""The recordings in whose October a spare cent went to a corrected day, and not to a shown row."""
 
 
 @pytest.fixture
 def expected(released):
-    return json.loads((released / "expected.json").read_bytes())
+    recorded = json.loads((released / "expected.json").read_bytes())
+    if name_recording(released) in MOVED_CENT:
+        # The total needs one cent more than the rounded rows. It goes to the largest remainder,
+        # the row of 248.29 cents, and no longer to a day of the correction of 950.22 cents.
+        _, cents = recorded["october"]["documents"]["2025-0010"]
+        cents[1] += 1
+        cents[6] -= 1
+    return recorded
 
 
 @pytest.fixture
