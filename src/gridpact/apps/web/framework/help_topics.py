@@ -51,7 +51,7 @@ TOPICS = {
     "energy": Topic(_MEMBERS, "tutorials/first-steps-for-members", ("/me",)),
     "invoices": Topic(_MEMBERS, "tutorials/first-steps-for-members", ("/me/invoices",)),
     "statements": Topic(_MEMBERS, "how-to/accounts", ("/me/statements",)),
-    "details": Topic(_MEMBERS, "how-to/change-requests", ("/me/details",)),
+    "details": Topic(_MEMBERS, "tutorials/first-steps-for-members", ("/me/details",)),
     "privacy": Topic(_MEMBERS, "explanation/personal-data", ("/privacy",)),
     "signing-in": Topic(
         _EVERYONE, "how-to/logins", ("/sign-in", "/password", "/invitation", "/account")
