@@ -1,10 +1,10 @@
 """Recomputation of a bilateral market's invoices, with penalties and sales of certificates.
 
 Like `invoices`, it uses only accepted transactions, and none of the product's code. Sources:
-`bilateral-contracts.md`, `scores.md`, `standing.md` and `certificates.md`. It covers the default
-rules for fewer than 30 days, if each seller has one buyer and less than 100 kWh a day, buyers with
-several contracts fulfil them, all readings are measured and within the grid limits, and only the
-last day is corrected.
+`bilateral-contracts.md`, `scores.md`, `contracts-and-requests.md` and `certificates.md`. It covers
+the default rules for fewer than 30 days, if each seller has one buyer and less than 100 kWh a day,
+buyers with several contracts fulfil them, all readings are measured and within the grid limits, and
+only the last day is corrected.
 """
 
 from __future__ import annotations
