@@ -95,7 +95,7 @@ sim: .venv/.run           ## all protocols under faults; SEEDS=0:2000 for more
 	for kind in raft weighted-raft flexible-raft pbft improved-pbft sdbft score-dpos ea-dpos dpos chains seats; do $(BIN)/gridpact lab consensus $$kind --seeds $(SEEDS) || exit 1; done
 golden: .venv/.test       ## rewrite the golden files; read the diff, and give the reason in the commit
 	$(BIN)/python -m pytest tests/golden --update-golden $(ARGS)
-reference: .venv/.test    ## rewrite all generated text in docs/reference from the source
+reference: .venv/.test    ## rewrite all generated text in docs from the source
 	$(BIN)/python -m tools.reference
 pictures: .venv/.test     ## redraw docs/pictures, and run the papers' notebooks; needs chromium
 	$(BIN)/python tools/draw_diagrams.py

@@ -24,7 +24,7 @@ from tests.test_office_architecture import RANKS as OFFICE_RANKS
 from tests.unit.apps.cli.small_run import call, write_scenario
 from tests.unit.community.banking.books import COMMUNITY, document, member
 from tools.reference import actions, findings
-from tools.reference.pages import FOLDER, regenerate_parts
+from tools.reference.pages import PAGES, regenerate_parts
 
 from gridpact.apps.manual.parser import read_page
 from gridpact.node import EmbeddedEngine, SimulatedKeys
@@ -141,7 +141,7 @@ def test_dead_links_are_found(tmp_path):
 
 
 def test_the_generated_reference_is_up_to_date():
-    pages = {path.name: path.read_text("utf-8") for path in FOLDER.glob("*.md")}
+    pages = {path.name: path.read_text("utf-8") for path in PAGES}
     stale = [name for name, text in pages.items() if regenerate_parts(text) != text]
     assert stale == [], "Run `make reference`."
 

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import socket
 import sqlite3
 import subprocess
@@ -17,6 +18,7 @@ from tests.support.tutorials import DOCS
 from gridpact.node.runtime.ports import free_ports
 
 ENVIRONMENTS = Path(os.environ.get("GRIDPACT_HOME_PROGRAMS", ".venv/home")).absolute()
+PACKAGES = DOCS.parent / "examples/home-assistant/packages"
 REFRESH_TOKEN = "0" * 128
 DEVICES = """
 input_number:
@@ -135,8 +137,8 @@ def run_home_assistant(folder, recipes, *, broker=None, secrets=None):
         text = text.replace(example, value)
     (folder / "secrets.yaml").write_text(text)
     (folder / "packages/devices.yaml").write_text(DEVICES)
-    for name in (f"packages/gridpact_{recipe}.yaml" for recipe in recipes):
-        (folder / name).write_text(read_recipe(name))
+    for recipe in recipes:
+        shutil.copy(PACKAGES / f"gridpact_{recipe}.yaml", folder / "packages")
     _write_storage(folder / ".storage", port, broker)
     command = [ENVIRONMENTS / "ha/bin/hass", "--config", folder, "--skip-pip"]
     with _run(command, folder, port) as http:

@@ -1,11 +1,11 @@
-"""Rewrite the generated text in `docs/reference`; `make reference` runs this module."""
+"""Rewrite the generated text in `docs`; `make reference` runs this module."""
 
 from pathlib import Path
 
 from tests.released import interface_page
 from tests.released.surface import read_surface
 from tools.reference import actions, findings
-from tools.reference.pages import FOLDER, regenerate_parts
+from tools.reference.pages import PAGES, regenerate_parts
 
 
 def update_page(path: Path, text: str) -> None:
@@ -16,7 +16,7 @@ def update_page(path: Path, text: str) -> None:
 
 
 if __name__ == "__main__":
-    for page in sorted(FOLDER.glob("*.md")):
+    for page in PAGES:
         update_page(page, regenerate_parts(page.read_text("utf-8")))
     update_page(actions.PAGE, actions.format_page())
     update_page(findings.PAGE, findings.format_page())

@@ -1,4 +1,4 @@
-"""The generated parts of the reference pages, and the comments that mark them."""
+"""The generated parts of the manual's pages, and the comments that mark them."""
 
 from __future__ import annotations
 
@@ -19,13 +19,23 @@ from typer.main import get_command
 
 from gridpact.apps.cli import app
 
-FOLDER = Path(__file__).resolve().parents[2] / "docs" / "reference"
+ROOT = Path(__file__).resolve().parents[2]
+PAGES = sorted((ROOT / "docs").rglob("*.md"))
 _START = re.compile(r"^(<!-- generated: (.+) -->)$", re.MULTILINE)
 """A line such as `<!-- generated: scenario-keys market -->`: a part's name and its arguments."""
 _END = "<!-- end of the text that `make reference` writes -->"
 _INNER_NAME = re.compile(r"`gridpact\.([a-z_]+\.[\w.]+)`")
 """A name below a package, which would join the public interface if a page had it in full."""
+
+
+def _quote_example(folder: str, name: str) -> Iterator[str]:
+    """Yield a file of `examples` as a code block, because an installed manual cannot link to it."""
+    path = ROOT / "examples" / folder / name
+    yield f"```{path.suffix[1:]} {name}\n{path.read_text('utf-8')}```"
+
+
 _PARTS: dict[str, Callable[..., Iterator[str]]] = {
+    "example": _quote_example,
     "fields": fields.describe_struct,
     "scenario-keys": scenario.describe_keys,
     "kinds": transactions.summarise_kinds,
