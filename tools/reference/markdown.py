@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from itertools import pairwise
 from textwrap import dedent
+from types import ModuleType
 
 
 def format_table(headings: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
@@ -48,12 +49,22 @@ def read_field_docstrings(cls: type) -> dict[str, str]:
     for base in reversed(cls.__mro__):
         if not base.__module__.startswith("gridpact."):
             continue
-        definition = _parse_class(base)
-        for statements in pairwise(ast.iter_child_nodes(definition)):
-            match statements:
-                case (
-                    ast.AnnAssign(ast.Name(name)) | ast.Assign([ast.Name(name)]),
-                    ast.Expr(ast.Constant(str(text))),
-                ):
-                    docstrings[name] = text
+        docstrings |= _read_docstrings(_parse_class(base))
+    return docstrings
+
+
+def read_constant_docstrings(module: ModuleType) -> dict[str, str]:
+    """Return the docstrings of a module's constants."""
+    return _read_docstrings(ast.parse(inspect.getsource(module)))
+
+
+def _read_docstrings(definition: ast.AST) -> dict[str, str]:
+    docstrings = {}
+    for statements in pairwise(ast.iter_child_nodes(definition)):
+        match statements:
+            case (
+                ast.AnnAssign(ast.Name(name)) | ast.Assign([ast.Name(name)]),
+                ast.Expr(ast.Constant(str(text))),
+            ):
+                docstrings[name] = text
     return docstrings

@@ -10,6 +10,7 @@ from tools.reference import fields, meter_formats, scenario, transactions
 from tools.reference.commands import describe_commands
 from tools.reference.http_api import describe_routes
 from tools.reference.python_api import describe_member_client, describe_python_api
+from tools.reference.run_tables import describe_run_tables
 from tools.reference.settings import (
     describe_community_settings,
     describe_instructions,
@@ -51,6 +52,7 @@ _PARTS: dict[str, Callable[..., Iterator[str]]] = {
     "python-api": describe_python_api,
     "member-client": describe_member_client,
     "standing-instructions": describe_instructions,
+    "run-tables": describe_run_tables,
     "http-routes": describe_routes,
 }
 

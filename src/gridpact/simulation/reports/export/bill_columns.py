@@ -68,6 +68,22 @@ BILLS: Table[IssuedBill] = Table(
         *fields("at_tariffs_nano spilled_wh spilled_without_market_wh", of="result"),
     ),
 )
+"""One row per day and participant, with the figures of its [gain](#gains).
+
+Columns:
+    bought_wh, sold_wh, grid_import_wh, grid_export_wh: Energy exchanged with members and the grid,
+        as issued and before corrections. [`members`](#members) has the corrected sums.
+    purchases_nano, sales_nano, network_fees_nano, grid_import_nano, grid_export_nano: Amounts for
+        that energy, also as issued.
+    lost_deposits_nano: For unrevealed sealed orders.
+    total_nano, corrections_nano: The bill as issued, and later changes.
+    lines, to_pay_nano: Number of lines; amount due after corrections.
+    estimated_wh, others_estimated_wh: Energy billed on own estimated readings; on others' estimates
+        only.
+    penalties_nano: Damages and fines within `corrections_nano`.
+    spilled_wh, spilled_without_market_wh: Generation that was switched off, in this run and in that
+        without a market.
+"""
 
 
 class BilledLine(NamedTuple):
@@ -113,6 +129,22 @@ BILL_LINES: Table[BilledLine] = Table(
         text("estimated", lambda row: row.rests_on),
     ),
 )
+"""One row per line of a bill or of its correction.
+
+Columns:
+    document: `bill`, or `credit_note` for a correction.
+    line: Index from 0.
+    kind: `purchase`, `sale`, `network_fee`, `grid_import`, `grid_export`, `undeliverable`
+        (curtailed, unpaid), `lost_deposit`, `transfer`, `compensation`, `handling_fee`, `damages`,
+        `fine`, `fine_share` or `premium`.
+    correction: 0 at first; in correction n, -n reverses a line and +n replaces it. A reversal has
+        the opposite amount but the same energy, so subtract its `energy_wh`.
+    reference: A trade id, `<market>.<slot start>.shared`, `<meter>/v<version>`, `<meter>/final`
+        (corrected after `final`), `<trade id>@<branch or bus>` (curtailed) or `order/<nonce>`.
+    energy_wh, price_sum_micro_per_kwh, amount_nano: The price is doubled so that midpoints are
+        exact.
+    estimated: Whose reading remained an estimate: `own`, `others` or empty.
+"""
 
 CREDIT_NOTES: Table[CreditResult] = Table(
     "credit_notes",
@@ -128,6 +160,11 @@ CREDIT_NOTES: Table[CreditResult] = Table(
         *fields("lines", of="note.change"),
     ),
 )
+"""One row per bill that was corrected after it was issued.
+
+These are not a community's self-billed credit notes. `billed_nano` is the original total, and
+`corrected_nano` the new one.
+"""
 
 
 class MemberTotal(NamedTuple):
@@ -172,3 +209,13 @@ MEMBERS: Table[MemberTotal] = Table(
         *fields("location_fees_nano capacity_nano capacity_without_market_nano", of="account"),
     ),
 )
+"""The sums of `bills` per participant, including corrections.
+
+Columns:
+    to_pay_nano, total_nano: Rounded amount due; exact amount received.
+    to_pay_own_supplier_nano: Amount due without grid energy. It includes grid charges, which a
+        member's page states separately.
+    location_fees_nano, capacity_nano, capacity_without_market_nano: [Grid
+        charges](grid-charges.md#results), which are in this table's totals and gain, but in no row
+        of `bills`.
+"""

@@ -60,12 +60,27 @@ CARBON_SLOTS: Table[TracedSlot] = Table(
         *fields("load_ug charged_ug lost_ug exported_ug", of="carbon"),
     ),
 )
+"""One row per slot.
+
+Energy and carbon both balance: the sources are imports, generation and discharging, and the sinks
+are load, charging, losses and exports. `import_mg_per_kwh` is the intensity of imports.
+"""
 
 CARBON_STATEMENTS: Table[CarbonStatementResult] = Table(
     "carbon_statements",
     lambda result: result.carbon.statements if result.carbon is not None else (),
     (*OF_DAY, *fields(f"{PHYSICAL} {CONTRACTUAL} lines", of="statement")),
 )
+"""One row per day and participant.
+
+Columns:
+    load_wh, generated_wh, charged_wh, discharged_wh: Energy, without spilled generation.
+    load_ug, charged_ug, discharged_ug: Traced carbon.
+    bought_wh, bought_ug, supplied_wh, supplied_ug: Energy with [market-based carbon](carbon.md):
+        bought from members, and the rest at the supplier's factor. With certificates, `bought_wh`
+        is the energy that retired certificates cover, and `supplied_wh` is all other use, including
+        that of a member's own PV.
+"""
 
 
 class StatedLine(NamedTuple):
@@ -92,6 +107,7 @@ CARBON_LINES: Table[StatedLine] = Table(
         *fields(CONTRACTUAL, of="line"),
     ),
 )
+"""The rows of `carbon_statements`, slot by slot."""
 
 
 class MemberMix(NamedTuple):
@@ -123,6 +139,7 @@ CARBON_MIX: Table[MemberMix] = Table(
         real("generation_share", lambda row: 1.0 - row.import_share - row.storage_share),
     ),
 )
+"""The traced origin of each member's consumption per slot. It is not on the ledger."""
 
 USES: Table[UseResult] = Table(
     "uses",
@@ -136,6 +153,14 @@ USES: Table[UseResult] = Table(
         whole("paid_nano", lambda row: -row.paid_nano),
     ),
 )
+"""Certified consumption per day and participant.
+
+Columns:
+    used_wh, retired_wh, matched_permille: Consumption; the part covered by certificates; the share
+        covered from the same slot.
+    carbon_ug: Market-based carbon.
+    paid_nano: Net proceeds of certificate trades; on no bill.
+"""
 
 
 class UsedHour(NamedTuple):
@@ -164,6 +189,7 @@ USES_BY_HOUR: Table[UsedHour] = Table(
         whole("matched_permille", lambda row: row.sums.permille),
     ),
 )
+"""The rows of `uses` per hour, or per slot if slots are longer."""
 
 ALLOWANCE_STATEMENTS: Table[AllowanceStatementResult] = Table(
     "allowance_statements",
@@ -178,6 +204,15 @@ ALLOWANCE_STATEMENTS: Table[AllowanceStatementResult] = Table(
         *fields("share_nano score_micro"),
     ),
 )
+"""One row per [allowance](allowances.md) cycle and participant.
+
+Columns:
+    allocated, carried, received: Allowances gained; `carried` is from the previous cycle.
+    sent, surrendered, cancelled, lapsed, banked: Allowances spent, or kept for the next cycle.
+    emitted_ug, due, missing: Verified emissions, allowances due, and the shortfall.
+    paid_nano, fine_nano, share_nano: Net trading proceeds, own fine, share of others' fines.
+    score_micro: Carbon component of the score.
+"""
 
 ORIGINS: Table[Origin] = Table(
     "origins",
@@ -187,3 +222,8 @@ ORIGINS: Table[Origin] = Table(
         *fields("bought_wh near_wh green_wh"),
     ),
 )
+"""One row per participant, if anybody has an area or [preference](preferences.md).
+
+Columns:
+    bought_wh, near_wh, green_wh: Bought from members; from the same area; from certified plants.
+"""

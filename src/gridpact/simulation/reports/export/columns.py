@@ -70,6 +70,27 @@ SLOTS: Table[SlotResult] = Table(
         *fields("net_without_market_wh"),
     ),
 )
+"""One row per slot.
+
+With firm settlement, `surplus_wh`, `need_wh`, `contracted_wh` and `shared_price_micro_per_kwh` are
+empty.
+
+Columns:
+    orders, trades, traded_wh: Activity between members; see [how curtailment
+        counts](#what-a-gain-includes).
+    curtailed_wh, second_stage_wh: Curtailed energy; energy matched in the auction's second stage.
+    turnover_nano: Paid by buyers; divided by `traded_wh`, the mean price in micro per kWh.
+    reference_price_micro_per_kwh: Mean price of the first stage.
+    load_wh, pv_wh, stored_wh, spilled_wh: Gross consumption and generation, net charging of
+        batteries, and spilled generation. Cars count in `load_wh`, less what they return to the
+        home.
+    metered_net_wh: Sum of readings; positive is injection.
+    grid_import_wh, grid_export_wh: Settled with the grid.
+    surplus_wh, need_wh: Sums of export and import registers.
+    contracted_wh, shared_price_micro_per_kwh: The contracted part of `traded_wh`, and the price of
+        the rest.
+    net_without_market_wh: `metered_net_wh` of the run without a market.
+"""
 DELIVERED_WH = (
     pl.col("traded_wh") - pl.col("curtailed_wh") * pl.col("contracted_wh").is_null()
 ).alias("delivered_wh")
@@ -106,6 +127,14 @@ GRID_SLOTS: Table[SolvedSlot] = Table(
         text("paths_hash", lambda row: row.slot.paths.queue_hash if row.slot.paths else ""),
     ),
 )
+"""One row per slot. Numbers are empty if the power flow did not converge.
+
+Columns:
+    vm_min_pu, vm_max_pu, loading_max_percent: Lowest and highest voltage, and highest loading.
+    losses_wh, from_outside_wh: Branch and shunt losses; net import.
+    curtailed_wh, cuts, violations: Curtailed energy, curtailed trades, remaining violations.
+    paths_hash: [Hash](routing.md#hash) of the routed paths.
+"""
 
 BRANCHES: Table[BranchPeak] = Table(
     "branches",
@@ -115,6 +144,7 @@ BRANCHES: Table[BranchPeak] = Table(
         real("loading_max_percent", lambda row: row.loading_max_percent),
     ),
 )
+"""One row per branch, with its highest loading in the run. That is empty without a rating."""
 
 BUSES: Table[BusBand] = Table(
     "buses",
@@ -124,6 +154,7 @@ BUSES: Table[BusBand] = Table(
         *fields("vm_min_pu vm_max_pu", kind=Kind.REAL),
     ),
 )
+"""One row per bus, with its lowest and highest voltage in the run."""
 
 
 class SlotTrade(NamedTuple):
@@ -166,6 +197,10 @@ CUTS: Table[SlotTrade] = Table(
     _iter_curtailments,
     (*TRADE, *fields("curtailed_wh", of="part"), *fields("bound_by", of="part", kind=Kind.TEXT)),
 )
+"""One row per curtailed trade.
+
+`energy_wh` is the energy before curtailment, and `bound_by` the binding branch or bus.
+"""
 PATHS: Table[SlotTrade] = Table(
     "paths",
     _iter_paths,
@@ -175,6 +210,10 @@ PATHS: Table[SlotTrade] = Table(
         text("path", lambda row: PATH_SEPARATOR.join(_branches(row))),
     ),
 )
+"""One row per [routed](routing.md) path of a trade.
+
+`path` has the branch ids from seller to buyer, separated by `;`, and `branches` is their number.
+"""
 
 
 class SlotViolation(NamedTuple):
@@ -201,6 +240,12 @@ VIOLATIONS: Table[SlotViolation] = Table(
         *fields("value limit", of="violation", kind=Kind.REAL),
     ),
 )
+"""One row per limit that is still violated after [curtailment](grid.md#what-sellers-withhold).
+
+Columns:
+    kind, element: `loading`, `undervoltage`, `overvoltage` or `collapse`; the branch or bus.
+    value, limit: In percent or per unit.
+"""
 
 HOMES: Table[HomeResult] = Table(
     "homes",
@@ -218,6 +263,22 @@ HOMES: Table[HomeResult] = Table(
         *fields("heat_pump_wh heat_wh cold_mkh heat_left_wh unfinished_wh stored_left_wh"),
     ),
 )
+"""One row per member with a battery, controllable load, vehicle or heat pump.
+
+It is empty in a `microgrid` market, which schedules storage itself.
+
+Columns:
+    charged_wh, discharged_wh, conversion_loss_uwh, self_discharge_uwh: Battery.
+    fallback_plans: Plans that fell back to the rule-based planner.
+    shortfalls, missing_wh: Count and energy of shortfalls.
+    heat_pump_wh, heat_wh: Electricity and heat of the [heat pump](../explanation/devices.md).
+    cold_mkh: Comfort violation: thousandths of a kelvin-hour below the comfort band.
+    heat_left_wh: Heat in the building at the end, relative to the start. It earns nothing.
+    unfinished_wh: Electricity that vehicles, loads and a cold building still need at the end. It is
+        on no bill.
+    stored_left_wh: Drawable energy at the end in the battery, and in vehicles beyond their need. It
+        earns nothing.
+"""
 
 SHORTFALLS: Table[Shortfall] = Table(
     "shortfalls",
@@ -229,6 +290,7 @@ SHORTFALLS: Table[Shortfall] = Table(
         *fields("missing_wh"),
     ),
 )
+"""One row per missed energy target of a load, vehicle or battery."""
 
 ORDERS: Table[PlacedOrder] = Table(
     "orders",
@@ -239,3 +301,9 @@ ORDERS: Table[PlacedOrder] = Table(
         *fields("price_micro_per_kwh energy_wh limit_micro_per_kwh"),
     ),
 )
+"""The orders of the slot with the most trades; never written, because orders are private.
+
+Columns:
+    participant, side: `side` is `bid` or `offer`.
+    price_micro_per_kwh, energy_wh, limit_micro_per_kwh: Quote, energy and private limit.
+"""

@@ -120,3 +120,19 @@ DEVICE_SLOTS: Table[Any] = Table(
         *fields(MODE, kind=Kind.TEXT),
     ),
 )
+"""One row per member in `homes` and slot of its membership.
+
+Cells are empty for devices that the home lacks. Sweeps do not record this table. Powers are means
+over the slot, and levels are those at its end.
+
+Columns:
+    load_w, pv_w, spilled_w: The profile's load and generation, and spilled generation.
+    metered_net_w: `pv_w` minus all other powers; positive is injection.
+    battery_w, vehicle_w, heat_pump_w, deferrable_w, flexible_w: Sum over the devices of each kind;
+        negative for discharging.
+    battery_soc_percent, vehicle_soc_percent: State of charge of the battery, and of the connected
+        cars together; empty while all cars are away.
+    indoor_c: Indoor temperature in °C.
+    battery_mode: The [planned mode](../how-to/home-automation.md#follow-the-batterys-plan):
+        `follow`, `hold`, `charge` or `discharge`.
+"""

@@ -1,7 +1,8 @@
 """Table and column definitions of a run, and their conversion to data frames and CSV.
 
-`docs/reference/results.md` explains the tables. CSV files repeat each amount and price
-in whole currency units, after all other columns.
+The docstring of each table's constant becomes its section in `docs/reference/results.md`, so its
+links are relative to that page. CSV files repeat each amount and price in whole currency units,
+after all other columns.
 """
 
 from __future__ import annotations

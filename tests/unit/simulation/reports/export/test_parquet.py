@@ -1,9 +1,8 @@
-"""Tables have the same columns in every format, exist without rows, and are documented."""
+"""Tables have the same columns in every format, and exist without rows."""
 
 from __future__ import annotations
 
 import dataclasses
-import re
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -17,7 +16,6 @@ from gridpact.simulation.reports.export.columns import ORDERS
 from gridpact.simulation.reports.export.table_files import TABLES, table, write_parquet
 from gridpact.simulation.reports.export.tables import Kind, frame_of, table_csv
 
-DOCS = Path(__file__).resolve().parents[5] / "docs" / "reference/results.md"
 POLARS = {
     Kind.WHOLE: pl.Int64(),
     Kind.REAL: pl.Float64(),
@@ -121,17 +119,6 @@ def test_csv_has_the_columns_of_the_frame(full_run: RunResult, name: str) -> Non
     assert "nan" not in text.replace("_nano", "")
 
 
-@pytest.mark.parametrize("each", TABLES, ids=lambda each: each.name)
-def test_docs_list_every_column_and_explain_no_other(each: tables.Table[object]) -> None:
-    columns = {column.name for column in each.columns}
-    listing = DOCS.with_name("public-interface.md").read_text("utf-8").split("## Tables of a run")
-    (row,) = re.findall(rf"(?m)^\| `{each.name}` (.*)", listing[1])
-    assert set(re.findall(r"[a-z]\w*", row)) == columns
-    section = DOCS.read_text("utf-8").split(f"### `{each.name}`\n")[1].partition("\n#")[0]
-    explained = " ".join(re.findall(r"(?m)^\| (`[^|]+) \|", section))
-    assert set(re.findall(r"\w+", explained)) <= columns
-
-
 def test_rows_are_converted_in_batches(
     full_run: RunResult, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -139,9 +126,3 @@ def test_rows_are_converted_in_batches(
     monkeypatch.setattr(tables, "ROWS_AT_ONCE", 2)
     again = dataclasses.replace(full_run)
     assert frame_of(again, table("bill_lines")).equals(whole)
-
-
-def test_docs_explain_the_columns_of_orders() -> None:
-    """The public interface lists only the tables that a run writes."""
-    section = DOCS.read_text("utf-8").split("### `orders`\n")[1].partition("\n#")[0]
-    assert [column.name for column in ORDERS.columns if f"`{column.name}`" not in section] == []
