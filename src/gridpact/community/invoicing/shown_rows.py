@@ -72,6 +72,9 @@ def list_shown_rows(document: Document) -> list[ShownRow]:
 def round_lines(document: Document) -> tuple[tuple[Line, ...], bool]:
     """Round each shown row once, and divide its cents among its stored lines.
 
+    A market's lines are each in cents already. Its correction therefore takes back exactly what was
+    invoiced, and the period costs as much as if its first invoice had been right.
+
     Returns:
         the lines, and whether a row has gained or lost a cent so that all add up to their sum.
     """
@@ -81,11 +84,11 @@ def round_lines(document: Document) -> tuple[tuple[Line, ...], bool]:
     own, sums = _add_up_corrections(replace(document, lines=tuple(lines), layout=2), translator)
     # Ties go to the earlier stored line, with or without a correction.
     rows = sorted([*own, *sums], key=lambda row: row.parts)
-    amounts = [compute_amount_nano(row.line) for row in rows]
+    parts_nano = [[compute_amount_nano(lines[position]) for position in row.parts] for row in rows]
+    amounts = [sum(amounts_nano) for amounts_nano in parts_nano]
     cents = round_to_cents(amounts)
-    for row, row_cents in zip(rows, cents, strict=True):
-        shares = split_cents(row_cents, [_multiply(lines[position]) for position in row.parts])
-        for position, share in zip(row.parts, shares, strict=True):
+    for row, row_cents, amounts_nano in zip(rows, cents, parts_nano, strict=True):
+        for position, share in zip(row.parts, split_cents(row_cents, amounts_nano), strict=True):
             lines[position] = replace(lines[position], net_cents=share)
     return tuple(lines), cents != [round_to_cents([amount])[0] for amount in amounts]
 
@@ -186,8 +189,8 @@ def _add_up(group: Sequence[_Part], translator: Translator) -> ShownRow:
 def _round_sums(rows: Sequence[ShownRow], translator: Translator) -> list[ShownRow]:
     """Make each sum its quantity times its price, without changing the net amount of any VAT rate.
 
-    Documents up to release 0.7 rounded each stored line, so thirty days can add up to several cents
-    too much or too little. What does not cancel out among the rows of a rate gets a row of its own.
+    A market rounds each stored line, as all documents did up to release 0.7, so a sum can be some
+    cents off. What does not cancel out among the rows of a rate gets a row of its own.
     """
     rows = list(rows)
     groups: dict[Vat, dict[int, Line]] = defaultdict(dict)

@@ -149,16 +149,10 @@ def test_the_sums_keep_the_net_amount_of_each_rate_and_stay_within_a_cent_of_the
 def test_each_shown_row_is_rounded_once(seed):
     rng = Random(seed)
     old_micro, new_micro, *energies = (rng.randrange(1000, 200_000) for _ in range(5))
-    market = "Correction of {} 2025: Network fee ({} amount)"
     draft = make_invoice(
         make_line("Energy from the community, Midday", energies[2], new_micro, None),
         *reprice(APRIL, 30, old_micro, new_micro, SMALL, energies[0]),
         *reprice(MAY, 31, old_micro, new_micro, TAXED, energies[1]),
-        *(
-            make_line(market.format(day, role), wh, old_micro, day, item="network-fee")
-            for day in (APRIL, MAY)
-            for role, wh in (("old", -rng.randrange(9000)), ("new", rng.randrange(9000)))
-        ),
     )
     lines, is_shifted = round_lines(draft)
     rows = list_shown_rows(replace(draft, lines=lines))
@@ -169,6 +163,19 @@ def test_each_shown_row_is_rounded_once(seed):
     shifts = [row.line.net_cents - cents for row, cents in zip(rows, alone, strict=True)]
     # Rows differ from their own rounding only as far as the total requires.
     assert (sum(map(abs, shifts)), any(shifts)) == (abs(sum(shifts)), is_shifted)
+
+
+def test_a_correction_in_a_market_takes_back_the_cents_that_were_invoiced():
+    text = "Correction of April 2025: Network fee ({} amount)"
+    draft = make_invoice(
+        make_line(text.format("old"), -410, 175_000, APRIL, item="network-fee"),
+        make_line(text.format("new"), 205, 175_000, APRIL, item="network-fee"),
+    )
+    lines, _ = round_lines(draft)
+    # Rounding the difference of -3.59 cents would leave 3 cents paid for 3.59.
+    assert [line.net_cents for line in lines[1:]] == [-7, 4]
+    _, correction = list_shown_rows(replace(draft, lines=lines))
+    assert correction.line.net_cents == -3
 
 
 def test_the_rows_are_the_same_in_another_language():
