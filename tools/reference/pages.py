@@ -6,10 +6,14 @@ import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from tools.reference import fields, meter_formats, scenario, transactions
+from tools.reference import fields, meter_formats, permissions, scenario, transactions
 from tools.reference.commands import describe_commands
 from tools.reference.http_api import describe_routes
-from tools.reference.python_api import describe_member_client, describe_python_api
+from tools.reference.python_api import (
+    describe_community,
+    describe_member_client,
+    describe_python_api,
+)
 from tools.reference.run_tables import describe_run_tables
 from tools.reference.settings import (
     describe_community_settings,
@@ -52,6 +56,9 @@ _PARTS: dict[str, Callable[..., Iterator[str]]] = {
     "python-api": describe_python_api,
     "member-client": describe_member_client,
     "standing-instructions": describe_instructions,
+    "permissions": permissions.describe_permissions,
+    "notices": permissions.describe_notices,
+    "community": describe_community,
     "run-tables": describe_run_tables,
     "http-routes": describe_routes,
 }

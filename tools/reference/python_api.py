@@ -15,6 +15,7 @@ from tools.reference.markdown import (
 )
 
 from gridpact.apps import api
+from gridpact.apps.api.community import Community, Receipt
 from gridpact.apps.client.contracts import Contracts
 from gridpact.apps.client.member import MemberClient
 from gridpact.apps.client.messages import Account
@@ -45,6 +46,13 @@ def describe_member_client() -> Iterator[str]:
     yield format_fields(Account, {"instructions": "table"})
     yield "## `Contracts`"
     yield format_fields(Contracts)
+
+
+def describe_community() -> Iterator[str]:
+    """Yield the Markdown blocks of the office's class and of its receipts."""
+    yield from _describe_class(Community)
+    yield "### `Receipt`"
+    yield from _describe_class(Receipt)
 
 
 def _describe_class(cls: type) -> Iterator[str]:

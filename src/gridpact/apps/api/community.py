@@ -139,11 +139,14 @@ class Community:
         return Receipt(str(outcome.summary), findings, outcome.result)
 
     def list_members(self) -> list[Person]:
-        """Return the members that have not been erased."""
+        """Return the members that have not been erased, each with its `id` and data in `member`."""
         return [person for person in read_people(self.folder) if not person.is_forgotten]
 
     def list_invoices(self) -> list[InvoiceRow]:
-        """Return the documents in the books with their payment state, in the order of issue."""
+        """Return the documents in the books with their payment state, in the order of issue.
+
+        Each has the keys of `invoices` in JSON as attributes.
+        """
         office = Office.open(self.folder, cache=self._cache)
         return list_invoices(office, read_records(office), clock.today(office))
 
@@ -151,6 +154,9 @@ class Community:
         self, member: str, first: date = date.min, last: date = date.max
     ) -> MoneySummary:
         """Return a member's amount due today, and payments and net savings in a range of days.
+
+        The result has `owed_cents`, `credit_cents`, `paid_cents` and `saved_cents`. Its `saving`
+        has `fees_cents`, `periods` and the comparison prices, as the JSON of `money` does.
 
         Raises:
             InputError: no member or several members have this name, number or id.
@@ -160,19 +166,24 @@ class Community:
         return MoneyView(office).summarize(read_records(office).find_member(member), first, last)
 
     def list_unmatched(self) -> list[Question]:
-        """Return the bank entries that wait for a decision, with their suggestions."""
+        """Return the bank entries that wait for a decision, each with `entry` and `candidates`."""
         return list(list_unmatched(Office.open(self.folder, cache=self._cache)))
 
     def list_questions(self) -> list[question_types.Question]:
-        """Return the open questions, as `status` lists them."""
+        """Return the open questions, as `status` lists them, each with `id` and `finding`."""
         return list_questions(Office.open(self.folder, cache=self._cache))
 
     def list_history(self, member: str = "") -> list[LoggedRequest]:
-        """Return all requests, or those by or about one member, the latest first."""
+        """Return all requests, or those by or about one member, the latest first.
+
+        Each has `time`, `author`, `action`, `member`, `state` and `summary`.
+        """
         return list_requests(Office.open(self.folder, cache=self._cache), member)
 
     def export_bookings(self, program: str, period: str | int) -> AccountantFile:
         """Return the file for `datev` or `bmd` with the bookings of a year, or of a month.
+
+        It has `name`, `content` (bytes), `bookings` (count) and `findings`.
 
         Raises:
             InputError: the table of accounts is invalid or lacks something that a booking needs.
@@ -183,7 +194,7 @@ class Community:
         return file
 
     def read_account_table(self, program: str) -> str:
-        """Return the table of accounts for `datev` or `bmd`, as `SaveAccountTable` takes it."""
+        """Return the table of accounts for `datev` or `bmd`, as TOML for `SaveAccountTable`."""
         return read_table_text(self.folder, program)
 
     def _open(self, action: Action[Preview, Result]) -> Office:

@@ -78,22 +78,47 @@ class NoticeKind(IntEnum):
     """A change by the office that moves money, and that raises a notice."""
 
     NEW_PRODUCER = 1
+    """A new metering point, or one that only consumed, feeds in for the first time."""
     BACKDATED_MEMBERSHIP = 2
+    """A membership is entered or changed for a day before yesterday."""
     MANUAL_ROWS = 3
+    """Unexplained amounts add up.
+
+    Within 30 days, the amounts that count against the approval threshold exceed a fifth of it for
+    one member, or all of it for the members together. One notice has their sum, and takes in
+    further ones until it is acknowledged.
+    """
     FIRST_VAT = 4
+    """The office records its first VAT status, unless that is zero."""
     FIRST_FEES = 5
+    """The office records its first fees, unless they are zero."""
     UNDOCUMENTED_BILL = 6
+    """A bill is closed without an invoice or credit note, as for a community-owned plant."""
     LOWERED_POWER = 7
+    """A producer's registered power, which limits its offers, is lowered or first entered."""
     # Rules 9 have added the following ones.
     FIRST_PRICES = 8
+    """The office records its first prices."""
     OWN_PRICE = 9
+    """A member's individual price or tariff begins, changes or ends."""
     NEW_HOLDER = 10
+    """A metering point passes to another member."""
     CONTRACT_PRICE = 11
+    """A supply contract costs more than 0.50 per kWh."""
     # Rules 10 have added the following ones.
     CHANGED_FUEL = 12
+    """A plant's fuel or its emission factor changes."""
     REPLACED_READINGS = 13
+    """A file replaces the readings of a member's device, and no witness confirms it."""
     CANCELLED_DOCUMENT = 14
+    """A cancelled invoice or credit note is not replaced in full.
+
+    After 14 days, it has no replacement, or one that is lower by more than a quarter, or by more
+    than a fifth of the threshold. The notice disappears when the missing amount is billed again. If
+    corrected readings lowered the replacement, that happens at the next close.
+    """
     CHANGED_IDENTITY = 15
+    """A member's name, IBAN or VAT status changes. The notice lists members' ids and the fields."""
 
 
 class Notice(Wire, frozen=True):

@@ -24,6 +24,7 @@ from tests.support.lifecycle_cases import pass_barrier
 from tests.support.oversight_cases import FILE_TERMS
 from tests.support.timetables import TERMS, with_terms
 from tests.unit.ledger.app.test_roles import WRITERS
+from tools.reference.permissions import PERMISSIONS
 
 from gridpact.community.actions.founding import _OFFICE_ROLES
 from gridpact.core.model import AccountMode, Phase, Role, Side, Verdict
@@ -55,10 +56,8 @@ from gridpact.ledger.rules.witness import WitnessKey
 from gridpact.node import SimulatedKeys
 from gridpact.node.duty_key import DUTY_ROLES
 
-DOCS = Path(__file__).parents[4] / "docs"
-NEWEST = ("reference/permissions.md", "## What each key can sign")
-EARLIER = ("reference/formats.md", "## Keys under earlier rules")
-"""The page and the heading of each table."""
+FORMATS = Path(__file__).parents[4] / "docs/reference/formats.md"
+NEWEST = [(kind, row.answers) for row in PERMISSIONS for kind in row.kinds]
 SEATS = {
     "node": DUTY_ROLES,
     "standby": DUTY_ROLES,
@@ -214,9 +213,10 @@ def classify(kind, sender):
 
 
 @cache
-def read_table(page, heading):
-    """Return the kind and the cells of the keys for each kind that the table names."""
-    section = (DOCS / page).read_text("utf-8").partition(heading)[2].partition("\n#")[0]
+def read_earlier_table():
+    """Return the kind and the cells of the keys for each kind that differs under earlier rules."""
+    text = FORMATS.read_text("utf-8")
+    section = text.partition("## Keys under earlier rules")[2].partition("\n#")[0]
     rows = [line.strip("| ").split(" | ") for line in section.splitlines() if line.startswith("| ")]
     return [
         (Kind[name.upper()], cells)
@@ -226,13 +226,13 @@ def read_table(page, heading):
 
 
 def test_the_table_names_every_kind_once():
-    assert sorted(kind for kind, _ in read_table(*NEWEST)) == sorted(Kind)
+    assert sorted(kind for kind, _ in NEWEST) == sorted(Kind)
 
 
 @pytest.mark.parametrize("kind", Kind, ids=lambda kind: kind.name.lower())
 def test_each_single_key_can_do_what_the_table_says(kind):
-    cells = list(dict(read_table(*NEWEST))[kind])
-    for column, earlier in enumerate(dict(read_table(*EARLIER)).get(kind, ())):
+    cells = list(dict(NEWEST)[kind])
+    for column, earlier in enumerate(dict(read_earlier_table()).get(kind, ())):
         if earlier != "unchanged":
             assert cells[column] == "no"
             cells[column] = earlier
