@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 from msgspec import inspect as types
-from tools.reference.markdown import format_table, read_field_docstrings
+from tools.reference.markdown import format_docstring, format_table, read_field_docstrings
 
 _SCALARS: dict[type, str] = {
     types.AnyType: "any value",
@@ -25,6 +25,13 @@ _SCALARS: dict[type, str] = {
 def describe_struct(path: str) -> Iterator[str]:
     """Yield the table of a struct, given as `module:name` below `gridpact`."""
     yield format_fields(resolve_name(f"gridpact.{path}"))
+
+
+def describe_output(path: str) -> Iterator[str]:
+    """Yield the summary and the keys of a struct that is only printed, and so has no defaults."""
+    struct = resolve_name(f"gridpact.{path}")
+    yield format_docstring(struct)
+    yield format_table(("Key", "Meaning", "Type"), (row[:3] for row in list_fields(struct)))
 
 
 def format_fields(struct: type, opaque: Mapping[str, str] | None = None) -> str:

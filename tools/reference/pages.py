@@ -42,6 +42,7 @@ def _quote_example(folder: str, name: str) -> Iterator[str]:
 _PARTS: dict[str, Callable[..., Iterator[str]]] = {
     "example": _quote_example,
     "fields": fields.describe_struct,
+    "output": fields.describe_output,
     "scenario-keys": scenario.describe_keys,
     "kinds": transactions.summarise_kinds,
     "kind-details": transactions.describe_kinds,

@@ -59,6 +59,7 @@ class YearResult:
 
     year: int
     rows: list[ResultRow]
+    """Income, if positive, or costs, by account and category."""
     result_cents: int
     from_earlier_years_cents: int
     """Net amount of this year's documents for earlier years' periods, which the result includes."""
@@ -73,6 +74,7 @@ class YearResult:
     vat_payable_cents: int
     """Output VAT and VAT under reverse charge, less deductible input VAT; negative for a refund."""
     balances: list[AccountBalance]
+    """The trial balance. A positive balance is a debit balance."""
     unrecorded_entries: int
     """Number of the ledger's entries, of any year, that the books and the VAT totals lack."""
     unknown_rows: list[str]
