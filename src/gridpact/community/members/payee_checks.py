@@ -17,10 +17,11 @@ if TYPE_CHECKING:
 
 _SIMILARITY_MIN = 0.75
 """It joins Meier and Maier, but neither Maria and Martin nor Huber and Gruber."""
+_SALUTATIONS = frozenset({"familie", "fam", "family", "frau", "herr", "mr", "mrs", "ms"})
 
 
 def check_new_names(pairs: Sequence[tuple[Member, Member]]) -> Iterator[Finding]:
-    """Ask about a name that keeps no word of the old one, and warn of any other new name.
+    """Ask about a name that may be another person's, and warn of any other new name.
 
     Args:
         pairs: each member before and after a change.
@@ -29,8 +30,8 @@ def check_new_names(pairs: Sequence[tuple[Member, Member]]) -> Iterator[Finding]
         "A renamed member keeps their account, invoices and mandate. If somebody else has "
         "moved in, end the membership and add a new member instead."
     )
-    renamed = [(old.name, new.name) for old, new in pairs if old.name != new.name]
-    strangers = [(old, new) for old, new in renamed if not _share_a_word(old, new)]
+    renamed = [(old, new) for old, new in pairs if old.name != new.name]
+    strangers = [(old.name, new.name) for old, new in renamed if _may_be_successor(old, new)]
     for old, new in strangers:
         change = Message("{old} gets the name {new}.", old=old, new=new)
         yield Finding("member_renamed", Level.CONFIRM, join_messages(" ", change, text))
@@ -66,7 +67,28 @@ def check_new_accounts(pairs: Sequence[tuple[Member, Member]]) -> Iterator[Findi
         yield Finding("bank_account_changed", Level.WARNING, text)
 
 
-def _share_a_word(old: str, new: str) -> bool:
-    """Return whether two names have a word in common, even if its spelling was corrected."""
-    old_words, new_words = (re.findall(r"\w+", name.casefold()) for name in (old, new))
-    return any(get_close_matches(word, new_words, cutoff=_SIMILARITY_MIN) for word in old_words)
+def _may_be_successor(old: Member, new: Member) -> bool:
+    """Return whether a word of the name is replaced, other than the surname at a marriage."""
+    old_words, new_words = _split_name(old.name), _split_name(new.name)
+    dropped, added = _list_missing(old_words, new_words), _list_missing(new_words, old_words)
+    if dropped == old_words:
+        return True
+    if not (dropped and added):  # A spelling is corrected, or a partner is added or removed.
+        return False
+    # Ada Moser may become Ada Kern, but Carl Moser is her son, and a new account suggests a move.
+    has_other_account = bool(old.party.iban) and key_of(old.party.iban) != key_of(new.party.iban)
+    return dropped != old_words[-1:] or has_other_account
+
+
+def _split_name(name: str) -> list[str]:
+    return [word for word in re.findall(r"\w+", name.casefold()) if word not in _SALUTATIONS]
+
+
+def _list_missing(words: Sequence[str], others: Sequence[str]) -> list[str]:
+    """Return the words that the others lack, even in another spelling or as an initial."""
+    return [
+        word
+        for word in words
+        if not get_close_matches(word, others, cutoff=_SIMILARITY_MIN)
+        and not any(word == other[0] or other == word[0] for other in others)
+    ]
