@@ -173,7 +173,7 @@ def test_the_page_of_findings_is_up_to_date():
         ("key_busy", "stop"),
         ("payout_held", "warning"),  # a problem that is not raised
         ("no_quorum", "stop"),  # assigned together with its message
-        ("weak_plant", "warning"),  # a key of a dictionary, with a level of its own
+        ("weak_plant", "confirm, warning"),  # a key of a dictionary, with levels of its own
         ("night_feed_in", "confirm"),
         ("office_replaced", "stop"),  # composed from a state
     ],

@@ -51,6 +51,8 @@ WEATHER_FACTOR, NEIGHBOURS = 2.0, range(2, 21)
 """The largest change of all neighbours that weather explains, and how many of them are asked."""
 WEAK_FACTOR, WEAK_DAYS = 6, 3
 """A plant is weak if it is so many times below its neighbours on so many days in a row."""
+SUMMER = range(5, 10)
+"""The months in which no snow stays on a European roof."""
 WEEK_DAYS, BASELESS_FACTOR = 7, 5
 """A week's medians show a factor that no single day proves. Without a base load, energy and peak
 must be `BASELESS_FACTOR` times off."""
@@ -81,7 +83,7 @@ class _Norm(NamedTuple):
 def check_shapes(members: Sequence[Member], new: DayTotals, stored: DayTotals) -> list[Finding]:
     """Return a finding per metering point, direction and kind of fault in the new readings.
 
-    Missing feed-in is only a warning, because snow has the same effect.
+    Missing feed-in is only a warning if snow or a household's own use can explain it.
     """
     meters, findings = _Meters(new, stored), []
     for member in members:
@@ -91,11 +93,17 @@ def check_shapes(members: Sequence[Member], new: DayTotals, stored: DayTotals) -
             name = member.name if point == member.name else f"{member.name}, {point}"
             is_plant = not any(held.takes for held in member.holdings if held.point == point)
             for code, faulty in meters.find_faults(series, days, plants, is_plant=is_plant).items():
-                level = Level.WARNING if code == "weak_plant" else Level.CONFIRM
+                is_unexplained = is_plant and _is_weak_in_summer(faulty)
+                weak_level = Level.CONFIRM if is_unexplained else Level.WARNING
+                level = weak_level if code == "weak_plant" else Level.CONFIRM
                 findings.append(Finding(code, level, _describe(code, name, direction, faulty)))
             if direction == FEED_IN:
                 findings += _check_silence(name, meters.join(series), days, is_plant=is_plant)
     return findings
+
+
+def _is_weak_in_summer(factors: Mapping[date, float]) -> bool:
+    return any(day.month in SUMMER and factor * WEAK_FACTOR < 1 for day, factor in factors.items())
 
 
 class _Meters:

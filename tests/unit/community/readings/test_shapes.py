@@ -139,6 +139,16 @@ def test_a_households_dim_week_warns_unless_all_roofs_are_dim():
     assert check_shapes(members, new, stored) == []
 
 
+@pytest.mark.parametrize(("takes", "level"), [(False, Level.CONFIRM), (True, Level.WARNING)])
+def test_a_tenth_of_the_feed_in_in_july_is_a_question_unless_a_household_may_use_it(takes, level):
+    holding = Holding(point="a", takes=takes, gives=True)
+    members = [Member(party=Party(id="1", name="Ada"), holdings=(holding,))]
+    july = 242
+    stored = totals(FEED_IN, [SOLAR] * 20, july - 20)
+    [finding] = check_shapes(members, totals(FEED_IN, [scale(SOLAR, 0.1)] * 7, july), stored)
+    assert (finding.code, finding.level) == ("weak_plant", level)
+
+
 def test_the_wind_may_rise_all_day():
     rising = [3 * hour**2 for hour in range(24)]
     assert check(FEED_IN, [[900] * 24] * 10, rising) == []
