@@ -27,6 +27,7 @@ from gridpact.community.database.consistency import (
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.database.pseudonyms import Pseudonyms, read_pseudonyms
+from gridpact.community.database.timeline import TIME_ZONE, read_timeline
 from gridpact.community.findings import build_stop
 from gridpact.community.ledger.cache import LedgerCache
 from gridpact.community.ledger.individual_prices import UnapprovedPrices, list_unapproved_prices
@@ -405,6 +406,8 @@ class Office:
         _require_same("market", self.settings.market, market)
         if self.genesis.terms:
             _require_same("time_zone", self.settings.time_zone, self.terms.terms[0].time_zone)
+        elif zone := read_timeline(self.folder).get(TIME_ZONE):
+            _require_same("time_zone", self.settings.time_zone, str(zone))
         if self.settings.is_trading:
             self.settings = self.settings.apply_terms(self.terms)
             if not self.has_partners:  # Otherwise a stolen key may have settled such a day.

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 
 Value = float | str | Mapping[date, float | str]
 """A price, a fee or a VAT status, or several of them by their first day."""
+TIME_ZONE = "time_zone"
+"""The key of the zone in which the settled days begin, which cannot change."""
 
 
 @cache_query

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from gridpact.community.database.timeline import read_timeline
+from gridpact.community.database.timeline import TIME_ZONE, read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.facts.base import Scope
 from gridpact.community.facts.kinds import KINDS, get_kind
@@ -73,6 +73,8 @@ def _compare(office: Office) -> Timeline:
     days = list(office.entries.days)
     scope = Scope(office, people, days, list(filter(office.settings.bills_own_prices, days)))
     timeline = Timeline({}, {}, {})
+    if days:  # The ledger does not know at which midnight a shared day began.
+        timeline.values[TIME_ZONE] = office.settings.time_zone
     for entry in (entry for kind in KINDS for entry in kind.list_entries(scope)):
         is_undated = entry.is_undated_change(accepted)
         # No day is billed by an unagreed price, so taking it back is no change.

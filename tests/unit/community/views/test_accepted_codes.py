@@ -32,7 +32,8 @@ from gridpact.community.actions.settings.settings_file import read_settings_text
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.members.directory import read_people
-from gridpact.community.office import Office
+from gridpact.community.office import SETTINGS, Office
+from gridpact.core.errors import InputError
 
 TODAY = date(2026, 8, 3)
 
@@ -72,12 +73,22 @@ SWAPPED = TABLE.replace(ADA_IBAN, "?").replace(BEN_IBAN, ADA_IBAN).replace("?", 
     ("table", "code"),
     [
         (TABLE.replace("Ada Moser", "Carl Huber"), "member_renamed"),
+        (TABLE.replace("Ada Moser", "Carl Moser"), "member_renamed"),
+        (TABLE.replace("Ada Moser", "Ada Huber").replace(ADA_IBAN, NEW_IBAN), "member_renamed"),
         (TABLE.replace(f"{ADA};Verbrauch", f"{ADA};beides"), "direction_added"),
         (SWAPPED, "bank_account_changed"),
         (add_column("UID", "", "ATU12345675", ""), "value_guessed"),
         (add_column("Teilnahmefaktor", "100", "100", "1"), "value_guessed"),
     ],
-    ids=["another person", "new direction", "slipped IBANs", "no VAT status", "1 among 100s"],
+    ids=[
+        "another person",
+        "same surname",
+        "namesake with another account",
+        "new direction",
+        "slipped IBANs",
+        "no VAT status",
+        "1 among 100s",
+    ],
 )
 def test_a_doubtful_member_table_stops(office, table, code):
     action, before = import_table(office, table), list_members(office)
@@ -91,6 +102,8 @@ def test_a_doubtful_member_table_stops(office, table, code):
     [
         TABLE.replace("Ada Moser", "Ada Kern"),
         TABLE.replace("Ada Moser", "A. Mooser"),
+        TABLE.replace("Ada Moser", "Ada und Carl Moser"),
+        TABLE.replace("Ada Moser", "Moser, Ada"),
         TABLE.replace(ADA_IBAN, NEW_IBAN),
         add_column("Teilnahmefaktor", "100", "100", "1 %"),
         add_column("USt-Status", "", "Landwirt", ""),
@@ -99,6 +112,8 @@ def test_a_doubtful_member_table_stops(office, table, code):
     ids=[
         "marriage",
         "spelling",
+        "partner",
+        "surname first",
         "another bank",
         "stated percent",
         "details follow later",
@@ -109,6 +124,17 @@ def test_an_ordinary_change_of_members_raises_no_question(office, table):
     before = list_members(office)
     Community(office.folder).apply(import_table(office, table))
     assert list_members(office) != before
+
+
+def test_the_time_zone_of_settled_days_cannot_be_edited(office):
+    Community(office.folder).apply(import_table(office, TABLE.replace("Moser", "Kern")))
+    path = office.folder / SETTINGS
+    text = path.read_text("utf-8")
+    path.write_text(text.replace("Europe/Vienna", "Europe/London"), "utf-8")
+    with pytest.raises(InputError, match="Europe/Vienna"):
+        Office.open(office.folder)
+    path.write_text(text, "utf-8")
+    assert Office.open(office.folder).settings.time_zone == "Europe/Vienna"
 
 
 def test_an_opening_balance_that_may_include_an_invoice_stops(office):
