@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.attempts import sum_underway
 from gridpact.community.banking.business_days import SUBMISSION_WINDOW
+from gridpact.community.banking.matching import CANDIDATES_MAX
 from gridpact.community.banking.sepa_rules import Order, locate
 from gridpact.community.database.bank import PENDING, select_refunds
 from gridpact.community.database.connection import read_database
@@ -33,10 +34,12 @@ from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.banking.attempts import Attempt
+    from gridpact.community.banking.items import BankRow
+    from gridpact.community.banking.matching import Matcher
     from gridpact.community.banking.sepa_xml import Transaction
     from gridpact.community.office import Office
 
@@ -51,8 +54,7 @@ def find_suggested_members(books: Reconciliation) -> dict[str, str]:
     by_number = {item.member.id: owners[name] for name, item in matcher.items.items()}
     members: dict[str, str] = {}
     for label, row in rows.items():
-        scores = {item.reference: matcher.score(row, item) for item in matcher.suggest(row)}
-        best = [owners[name] for name, score in scores.items() if score == max(scores.values())]
+        best = [owners[name] for name in _list_best_suggestions(matcher, row)]
         # A return has the member's IBAN, but nothing may be open that it could be suggested for.
         mentions = matcher.scanner.scan(row)
         holders = [by_number[number] for number in mentions.members]
@@ -60,6 +62,35 @@ def find_suggested_members(books: Reconciliation) -> dict[str, str]:
         named = [owners[name] for name in mentions.references if row.cents > 0]
         members = dict.fromkeys((*best, *holders, *named), label) | members
     return members
+
+
+def has_unknown_payer(office: Office, debits_cents: Collection[int]) -> bool:
+    """Return whether an unmatched entry may have paid one of these debits, but names no member.
+
+    `hold_for_unmatched` cannot tell whose debit to leave out for such an entry.
+    """
+    # A member may round an amount or pay two months, but interest and grants are of another size.
+    rows = [
+        entry.row
+        for entry in entries_of(office).values()
+        if entry.state in PENDING
+        and any(cents <= 2 * entry.row.cents <= 6 * cents for cents in debits_cents if cents > 0)
+    ]
+    if not rows:
+        return False
+    matcher = Reconciliation(office).matcher
+    for row in rows:
+        mentions = matcher.scanner.scan(row)
+        is_named = mentions.members or mentions.references or matcher.scanner.find_batches(row)
+        # A full list of equal suggestions may lack the payer, as when all pay the same fee.
+        if not is_named and len(_list_best_suggestions(matcher, row)) in {0, CANDIDATES_MAX}:
+            return True
+    return False
+
+
+def _list_best_suggestions(matcher: Matcher, row: BankRow) -> list[str]:
+    scores = {item.reference: matcher.score(row, item) for item in matcher.suggest(row)}
+    return [name for name, score in scores.items() if score == max(scores.values())]
 
 
 def find_named_references(office: Office) -> set[str]:

@@ -174,6 +174,23 @@ def test_only_an_unmatched_cost_is_no_warning(june, tmp_path):
         assert [item.level for item in check_unmatched_entries(june)] == [level]
 
 
+@pytest.mark.parametrize(
+    ("row", "asks"),
+    [
+        ("1,00;Strom;K. Lang;", True),
+        (ROUNDED, False),  # Only Ada's debit is held back.
+        ("0,02;Zinsen;Bank;", False),
+        ("500,00;Zuschuss;Land;", False),
+    ],
+)
+def test_a_transfer_of_an_unknown_payer_stops_the_debits(june, tmp_path, row, asks):
+    decide(june, write_table(tmp_path, row))
+    for action in (CreateBankFiles(), ApproveRun("2026-07")):
+        findings = action.plan(june, TODAY).findings
+        levels = [item.level for item in findings if item.code == "unmatched_entries"]
+        assert levels == [Level.CONFIRM if asks else Level.WARNING]
+
+
 def test_a_category_is_asked_about_once(june, tmp_path):
     book(june, [write_table(tmp_path, ROUNDED)], unlock(june.folder / KEY), TODAY)
     action = CategorizeEntry("E1", Category("Donations"))

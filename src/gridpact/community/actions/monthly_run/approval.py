@@ -99,7 +99,7 @@ class ApproveRun(Action[Proposal, Report]):
         transfers = ask_about_transfers(office, {item.reference for item in earlier})
         about_bank = [
             *(item for item in bank if not (is_checked and item.code == "restored")),
-            *check_unmatched_entries(office),
+            *check_unmatched_entries(office, earlier),
             *(question.finding for question in select_open(office, transfers)),
             *_describe_earlier(office, earlier),
             *check_manual_payouts(office, earlier),

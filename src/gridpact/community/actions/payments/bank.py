@@ -45,6 +45,7 @@ from gridpact.community.payments.cash import (
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.diverted_transfers import ask_about_transfers
 from gridpact.community.payments.double_payments import check_double_payments
+from gridpact.community.payments.holds import has_unknown_payer
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.ledger_balances import check_balances, check_manual_bookings
 from gridpact.community.payments.orders import PAYOUT_ORDER, explain_erased_member
@@ -63,7 +64,7 @@ from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
-    from gridpact.community.banking.items import BankRow, Batch
+    from gridpact.community.banking.items import BankRow, Batch, BatchItem
     from gridpact.community.office import Office
 
 OUTDATED = Message(
@@ -333,7 +334,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         findings = [
             *list_left_out(files.left_out),
             *check_payment_questions(office, files.batches),
-            *check_unmatched_entries(office),
+            *check_unmatched_entries(office, [i for batch in files.batches for i in batch.items]),
             *check_batches(office, files.batches, today),
         ]
         digest = compute_digest(files.batches)
@@ -387,8 +388,8 @@ def check_payment_questions(office: Office, batches: Sequence[Batch]) -> list[Fi
     return [*findings, *check_restored_accounts(office)]
 
 
-def check_unmatched_entries(office: Office) -> list[Finding]:
-    """Warn that a direct debit may collect an invoice that an unmatched bank entry has paid."""
+def check_unmatched_entries(office: Office, payments: Sequence[BatchItem] = ()) -> list[Finding]:
+    """Warn of unmatched bank entries, and ask if one of these payments may repeat one of them."""
     rows = [entry.row for entry in entries_of(office).values() if entry.state in PENDING]
     if not (count := len(rows)):
         return []
@@ -403,7 +404,8 @@ def check_unmatched_entries(office: Office) -> list[Finding]:
         count=count,
         command=command_line("bank list", office.folder),
     ).in_browser(Message("Some bank entries are unmatched, so members may have paid already."))
-    return [Finding("unmatched_entries", Level.WARNING, text)]
+    is_doubtful = has_unknown_payer(office, {item.cents for item in payments})
+    return [Finding("unmatched_entries", Level.CONFIRM if is_doubtful else Level.WARNING, text)]
 
 
 def _are_costs(office: Office, rows: Sequence[BankRow]) -> bool:

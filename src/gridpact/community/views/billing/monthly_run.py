@@ -34,6 +34,7 @@ BANK_CODES = (
     "change_request_pending",
     "payout_maybe_made",
     "transfer_diverted",
+    "unmatched_entries",
 )
 """The findings that hold up the SEPA files, and that approving the documents does not confirm."""
 NEGATIVE_BALANCE = "negative_balance"
