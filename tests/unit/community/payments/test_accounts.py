@@ -295,7 +295,8 @@ def test_an_erased_member_pays_a_debt_that_was_written_off(close_june):
     refund, today = ConfirmRefunds([list_documents(office, BEN)[0].number]), date(2026, 12, 3)
     findings = refund.plan(office, today).findings
     assert [finding.code for finding in findings] == ["paid_after_write_off", "member_erased"]
-    done = call("community", "bank", "refund", office.folder, *refund.invoices)
+    accept = "--accept", "paid_after_write_off"
+    done = call("community", "bank", "refund", office.folder, *refund.invoices, *accept)
     assert (done.code, "bank sepa" in done.out) == (0, False)
     bookings.undo(office, [entry.label for entry in entries], key, today)
     assert list_open(office, BEN) == [200, 1200]
