@@ -19,7 +19,7 @@ import pytest
 from playwright.sync_api import sync_playwright
 from tests.package.machines import Machine, create_bridge
 from tests.released import recordings
-from tests.released.community import read_october
+from tests.released.community import OWN_PLANT, read_october
 from tests.services import test_walkthrough as walkthrough
 from tests.support.clock import use_system_clock
 from tests.support.community_folder import ADA, BEN, SUN
@@ -269,7 +269,8 @@ def place_released_folder(server: Machine, name: str, recording: str, port: int)
 
 def bill_october(server: Machine, folder: str, **variables: str) -> None:
     shutil.copy(RELEASE / "contracts/october.csv", server.locate("october.csv"))
-    server.run(f"{RUN} import sonnfeld october.csv; {RUN} close sonnfeld 2024-10", **variables)
+    readings = f"{RUN} import sonnfeld october.csv {' '.join(OWN_PLANT)}"
+    server.run(f"{readings}; {RUN} close sonnfeld 2024-10", **variables)
     expected = json.loads((RELEASE / "contracts/expected.json").read_bytes())["october"]
     # The other invoice depends on an offer that had to be accepted in October.
     assert expected["2024-m2-0003"] in read_october(server.locate(folder).parent).values()
