@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from math import gcd
 
 from msgspec.structs import replace
@@ -29,6 +30,13 @@ def add_up_part(point: MarkedPoint, count: int) -> MarkedPoint:
     gaps = {index // size for index in point.estimated}
     provisional = [index for index in point.provisional if index // size not in gaps]
     return add_up(replace(point, provisional=provisional), count)
+
+
+def list_split_intervals(point: MarkedPoint, count: int) -> set[int]:
+    """Return those of `count` longer intervals of which the readings have only a part."""
+    size = max(count_intervals(point) // count, 1)
+    gaps = Counter(index // size for index in point.estimated)
+    return {index for index, gap_count in gaps.items() if gap_count < size}
 
 
 def list_conflicts(stored: MarkedPoint, imported: MarkedPoint) -> set[int]:

@@ -80,7 +80,7 @@ def with_estimates(
     """Fill gaps in new readings, and days on which a metering point has no readings.
 
     A missing value is copied from a week or a day earlier, as in `substitute_missing`. If neither
-    exists, the gap remains and a day without readings is skipped. Where a register shows the
+    exists, the point's day is skipped, even if a part of it is measured. Where a register shows the
     energy of a gap, the copied values give only the shape, and are scaled to that energy.
 
     In an organiser's market, a party to a contract
@@ -92,7 +92,7 @@ def with_estimates(
         register_sums: sums, stored or new, within which earlier estimates are made again.
 
     Returns:
-        `energies` with the estimates added, omitting days that equal the ledger's.
+        `energies` with the estimates added, without skipped days and those that equal the ledger's.
     """
     available = {
         (item.id, day): energy
@@ -116,22 +116,32 @@ def with_estimates(
             for item in available[person.id, day].points
         }
         new = {key: item for key, item in readings.items() if (person.id, key[1]) in energies}
+        days_to_write = {day for _, day in new}
+        skipped = set()
         for holding in person.member.holdings:
             known = known_sums.get(key_of(holding.point), [])
             sums = _Sums(known, [item for item in known if item in imported_sums])
             point = ledger_point_id(office, holding.point)
-            estimates = _estimate_point(point, holding, readings, new, span, sums)
+            estimates, unfilled = _estimate_point(point, holding, readings, new, span, sums)
+            # If the ledger has a part of the day already, these gaps hold its earlier estimates.
+            skipped |= {
+                (point, day)
+                for day in unfilled
+                if has_measurements(estimates[point, day])
+                and not _is_stored(office, person.id, point, day)
+            }
             new |= estimates
             if known:  # The point's next holding, such as a new share, continues the same gap.
                 readings |= estimates
+        new = {key: item for key, item in new.items() if key not in skipped}
         for holding in contracted.get(person.id, ()):
             point = ledger_point_id(office, holding.point)
-            new |= _list_placeholders(point, holding, readings.keys() | new.keys(), span)
-        for day in {day for _, day in new}:
+            new |= _list_placeholders(point, holding, (readings.keys() - skipped) | set(new), span)
+        for day in days_to_write.union(day for _, day in new):
             before = energy_of(office, person.id, day)
             stored = {item.point: item for item in before.points} if before is not None else {}
             points = stored | {point: item for (point, at), item in new.items() if at == day}
-            if points == stored:  # the ledger already has these estimates
+            if points == stored:  # nothing is new, or the ledger already has these estimates
                 filled.pop((person.id, day), None)
                 continue
             version = before.version + 1 if before is not None else 1
@@ -139,6 +149,13 @@ def with_estimates(
                 version, [item for _, item in sorted(points.items())]
             )
     return filled
+
+
+def _is_stored(office: Office, member_id: str, point: str, day: date) -> bool:
+    """Return whether the ledger has measurements of a metering point's day."""
+    energy = energy_of(office, member_id, day)
+    points = energy.points if energy else ()
+    return any(item.point == point and has_measurements(item) for item in points)
 
 
 def rescale_estimates(
@@ -188,6 +205,11 @@ def rescale_estimates(
     return result
 
 
+def has_measurements(energy: PointEnergy) -> bool:
+    """Return whether any interval of a day's readings is not an estimate."""
+    return len(energy.estimated) < len(energy.taken_wh or energy.given_wh)
+
+
 def is_placeholder(energy: PointEnergy) -> bool:
     """Return whether a day's readings are zeros that stand in for values that nobody knows."""
     count = len(energy.allocated_wh or energy.sold_wh)
@@ -230,13 +252,16 @@ def _estimate_point(
     new: Mapping[tuple[str, date], MarkedPoint],
     span: _Span,
     sums: _Sums,
-) -> dict[tuple[str, date], MarkedPoint]:
-    """Estimate a metering point's missing readings and return the days that were filled.
+) -> tuple[dict[tuple[str, date], MarkedPoint], list[date]]:
+    """Estimate a metering point's missing readings.
 
     Args:
         point: its id on the ledger.
         readings: all readings of the point's member, by metering point and day.
         new: the subset of `readings` whose gaps are to be filled.
+
+    Returns:
+        The days with estimates, and those among them that have a gap with nothing to copy.
     """
     wh = np.zeros((2, span.firsts[-1]), dtype=np.int64)
     missing = np.ones(span.firsts[-1], dtype=np.bool_)
@@ -263,7 +288,7 @@ def _estimate_point(
                 missing[first + np.array(energy.estimated)] = True
                 wanted[day] = slice(first, end)
     if not wanted:
-        return {}
+        return {}, []
     taken, given = wh
     unfilled = substitute_missing(
         taken, np.zeros(len(missing), dtype=np.uint8), missing, span.clock
@@ -275,7 +300,7 @@ def _estimate_point(
     for item in join_at_edges(sums.known, span.is_edge):
         _level_unfilled(wh, missing, unfilled, span.find_intervals(item))
         unfilled[_scale_estimates(wh, missing, is_wanted, item, span)] = False
-    return {
+    estimates = {
         (point, day): MarkedPoint(
             point,
             taken[intervals].tolist() if holding.takes else [],
@@ -289,6 +314,7 @@ def _estimate_point(
         for day, intervals in wanted.items()
         if (point, day) in readings or not unfilled[intervals].any()
     }
+    return estimates, [day for _, day in estimates if unfilled[wanted[day]].any()]
 
 
 def _level_unfilled(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field
+from datetime import datetime
 from itertools import pairwise
 from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
@@ -21,10 +22,12 @@ from gridpact.community.readings.day_merging import (
     keep_final_parts,
     keep_final_values,
     list_conflicts,
+    list_split_intervals,
 )
-from gridpact.community.readings.estimates import is_placeholder
+from gridpact.community.readings.estimates import has_measurements, is_placeholder
 from gridpact.community.readings.partial_days import build_partial_day, read_partial_days
 from gridpact.energy.metering.types import Flag
+from gridpact.energy.tables.calendar import day_bounds
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, ReportDay, split_marks
 from gridpact.ledger.rules.transactions import Kind
 
@@ -54,6 +57,10 @@ class Updates:
     """Names of members whose stored part of a day has other values than the files, by day."""
     may_be_cut_off: bool = False
     """Whether a series ends within a day, and its last value differs from the stored one."""
+    lost_rows: dict[datetime, list[str]] = field(default_factory=dict)
+    """Names of members whose new rows cover only a part of a stored interval, by its start."""
+    redundant_rows: dict[datetime, list[str]] = field(default_factory=dict)
+    """Like `lost_rows`, but the files repeat the stored values in the rest of that day."""
 
 
 def find_updates(
@@ -144,6 +151,7 @@ class _Merger:
     ) -> MarkedPoint | None:
         """Return a point's day as the ledger should have it, or None if it waits for the rest."""
         point = self._join_part(place, imported)
+        joined = point
         if point.estimated and not self.estimates:
             # Messages are completed only by other messages, since stored values may be cancelled.
             if self.is_message or not stored or not has_same_registers(stored, point):
@@ -152,7 +160,15 @@ class _Merger:
             self._check_end(stored, imported)
             point = fill_from_stored(stored, point, keeps_estimates=True)
         elif stored and point.estimated:
-            point = fill_from_stored(stored, point)
+            # Earlier estimates stay wherever `with_estimates` finds nothing to copy. A day
+            # that is wholly estimated must not impose its intervals on the measurements.
+            keeps_estimates = has_measurements(stored) and not _is_allocated(point)
+            point = fill_from_stored(stored, point, keeps_estimates=keeps_estimates)
+        if stored and (count := count_intervals(point)) < count_intervals(joined):
+            # Rows in an estimated interval are not lost, since they wait in the day's part.
+            split = list_split_intervals(joined, count) & list_split_intervals(imported, count)
+            split.difference_update(add_up_part(stored, count).estimated)
+            self._record_split(place, stored, imported, split)
         merged = keep_final_values(stored, point) if stored else point
         if merged != point:
             place.add_to(self.updates.ignored)
@@ -172,6 +188,8 @@ class _Merger:
                 self._check_end(earlier, imported)
             if has_same_registers(earlier, imported):
                 point = keep_final_parts(earlier, fill_from_stored(earlier, imported))
+                split = list_split_intervals(imported, count_intervals(point))
+                self._record_split(place, earlier, imported, split)
         if point.estimated:
             new = build_partial_day(
                 self.office, place.point, place.day, point, is_archived=is_archived
@@ -179,6 +197,26 @@ class _Merger:
             if new != part:
                 self.updates.parts.append(new)
         return point
+
+    def _record_split(
+        self, place: _Place, stored: MarkedPoint, imported: MarkedPoint, split: set[int]
+    ) -> None:
+        """Record the intervals whose rows cannot be merged, because a sum cannot be divided."""
+        if not split:
+            return
+        count = gcd(count_intervals(stored), count_intervals(imported))
+        gaps = {*add_up_part(stored, count).estimated}
+        is_measured = gaps.isdisjoint(split)
+        overlaps = len(gaps.union(add_up_part(imported, count).estimated)) < count
+        # An export of the last seven days begins at any minute, and corrects nothing.
+        is_repeat = is_measured and overlaps and not list_conflicts(stored, imported)
+        names = self.updates.redundant_rows if is_repeat else self.updates.lost_rows
+        zone = self.office.settings.zone
+        ((start_s, end_s),) = day_bounds(place.day, 1, zone)
+        for index in split:
+            start = datetime.fromtimestamp(start_s + index * (end_s - start_s) // count, zone)
+            if place.member not in names.setdefault(start, []):
+                names[start].append(place.member)
 
     def _check_end(self, stored: MarkedPoint, imported: MarkedPoint) -> None:
         """Notice a file that was cut off in a number, so that it ends with 1.2 instead of 1.25."""

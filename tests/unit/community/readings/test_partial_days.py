@@ -9,6 +9,7 @@ import pytest
 from tests.support.community_folder import ADA, FIRST, SUN, TABLE, TODAY, new_office
 from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, write_report
 
+from gridpact.community.actions.readings.imports.checks import check_import
 from gridpact.community.actions.readings.imports.gap_filling import plan_gap_filling
 from gridpact.community.actions.readings.imports.importer import (
     import_of,
@@ -218,6 +219,66 @@ def test_only_the_rest_of_a_day_is_estimated(office: Office, tmp_path, route):
     assert_measured(office, series, files)
 
 
+@pytest.mark.parametrize("route", ["fill gaps", "the import", "a later import"])
+def test_a_gap_with_nothing_to_copy_is_not_estimated(office: Office, tmp_path, route):
+    series = Series(tmp_path)
+    first = series.days[0]
+    files = [series.write(0, 96, [SUN]), series.write(12, 48, [ADA]), series.write(48, 96, [ADA])]
+    import_file(office, files[0])
+    plans = [
+        import_file(office, files[1], estimates=route == "the import"),
+        import_file(office, files[2], estimates=route == "a later import"),
+    ]
+    if route == "fill gaps":
+        plan = plan_gap_filling(office, first, series.days[-1])
+        office.write(plan.tasks, unlock(office.folder / KEY))
+        assert (list(plan.waiting), plan.settled) == ([first], [])
+    assert list(plans[route == "a later import"].gaps) == [first]
+    assert (energy_of(office, "m1", first), settled_day(office, first)) == (None, None)
+    files.append(series.write(0, 12, [ADA]))
+    import_file(office, files[-1])
+    assert_measured(office, series, files)
+
+
+def test_a_first_import_of_half_a_day_estimates_nothing(office: Office, tmp_path):
+    plan = import_file(office, Series(tmp_path).write(0, 12), estimates=True)
+    assert (plan.tasks, list(plan.gaps), len(read_partial_days(office))) == ([], [FIRST], 2)
+
+
+def list_codes(office, path, *, estimates=False):
+    plan = import_of(office, [path], FORM, estimates=estimates)
+    return {item.code for item in check_import(office, plan)} & {
+        "energy_miscounted",
+        "doubtful_readings",
+    }
+
+
+@pytest.mark.parametrize("estimates", [False, True])
+@pytest.mark.parametrize("stored", [144, 384], ids=["a part", "the whole day"])
+@pytest.mark.parametrize("rows", [(120, 130), (126, 136), (128, 131)], ids=str)
+def test_a_correction_of_a_part_of_a_stored_hour_is_a_question(
+    office: Office, tmp_path, rows, stored, estimates
+):
+    series = Series(tmp_path, per_hour=4)
+    import_file(office, series.write(0, stored, size=4))
+    for row in range(*rows):
+        series.wh[ADA][row] += 1
+    assert list_codes(office, series.write(*rows, [ADA]), estimates=estimates) == {
+        "energy_miscounted"
+    }
+    whole_hours = series.write(120, 136, [ADA])
+    assert list_codes(office, whole_hours, estimates=estimates) == set()
+    import_file(office, whole_hours)
+    import_file(office, series.write(140, 384, size=4))
+    assert sum(series.read_wh(office)[ADA]) == sum(series.wh[ADA])
+
+
+def test_a_repeated_export_that_begins_inside_a_stored_hour_is_no_question(office, tmp_path):
+    series = Series(tmp_path, per_hour=4)
+    import_file(office, series.write(0, 384, size=4))
+    assert list_codes(office, series.write(126, 192)) == {"doubtful_readings"}
+
+
 def test_an_estimate_in_hours_loses_no_quarter_hour(office: Office, tmp_path):
     series = Series(tmp_path, per_hour=4)
     import_file(office, series.write(0, 384, [SUN], size=4))
@@ -225,6 +286,7 @@ def test_an_estimate_in_hours_loses_no_quarter_hour(office: Office, tmp_path):
     tasks = plan_gap_filling(office, series.days[1], series.days[1]).tasks
     office.write(tasks, unlock(office.folder / KEY))
     assert settled_day(office, series.days[1])
+    assert list_codes(office, series.write(145, 150, [ADA])) == set()
     import_file(office, series.write(145, 384, [ADA]))
     assert sum(series.read_wh(office)[ADA]) == sum(series.wh[ADA])
     assert series.list_stored(office, ADA)[1].estimated == []

@@ -17,7 +17,9 @@ from gridpact.community.actions.readings.imports.late_readings import (
 from gridpact.community.actions.readings.imports.summary import (
     describe_files,
     describe_invoiced_imbalance,
+    describe_split_intervals,
     find_estimated_days,
+    find_skipped_days,
     replaces_readings,
     sum_new_wh,
 )
@@ -186,7 +188,10 @@ def import_of(
     updates = find_updates(office, people, readings, estimates=estimates, is_message=is_message)
     plan, aligned = planner.select_updates(plan, updates)
     # Estimates come first, so that the checks see the values that are billed.
+    measured = aligned.imported
     aligned = planner.add_estimates(aligned, plan.register_sums)
+    if estimates and (gaps := find_skipped_days(office, people, measured, aligned.imported)):
+        plan = plan._replace(gaps=gaps, awaits_rest=plan.awaits_rest or bool(plan.parts))
     plan = planner.compare_with_ledger(plan, aligned.imported, updates, files, options)
     return planner.plan_tasks(plan, aligned, backlog)
 
@@ -252,7 +257,7 @@ class _Planner:
         }
         aligned = align_intervals(office, self.people, energies, unsettled_days(office))
         days = {day for _, day in aligned.imported}
-        warnings = [*plan.doubts, *late]
+        warnings = [*plan.doubts, *late, *describe_split_intervals(updates.redundant_rows)]
         notes = [
             *plan.about_files,
             *describe_skipped_days(office, self.people, self.readings, days),
@@ -264,6 +269,7 @@ class _Planner:
         plan = plan._replace(
             ignored=updates.ignored,
             doubts=warnings,
+            miscounts=[*plan.miscounts, *describe_split_intervals(updates.lost_rows)],
             about_files=notes,
             gaps=gaps,
             silent=silent_days(

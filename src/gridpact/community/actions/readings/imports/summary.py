@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from datetime import date
+from datetime import date, datetime
 from typing import TYPE_CHECKING
 
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.readings.allocation_balance import describe_imbalance
-from gridpact.core.text.translation import Message
+from gridpact.community.readings.estimates import is_placeholder
+from gridpact.core.text.translation import Message, Plain
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -49,6 +50,37 @@ def describe_invoiced_imbalance(
         and settled.stated
     ]
     return list(describe_imbalance(office, people, days, energies))
+
+
+def describe_split_intervals(names: Mapping[datetime, list[str]]) -> Iterator[Message]:
+    """Describe each stored interval of which the files have only a part for some members."""
+    for start, members in sorted(names.items()):
+        yield Message(
+            "The files have only a part of the interval from {time} on {day} for {members}. That "
+            "day is stored in longer intervals, so these rows are not imported. Import a file "
+            "that has the whole interval.",
+            time=f"{start:%H:%M}",
+            day=Plain(start.date()),
+            members=", ".join(members),
+        )
+
+
+def find_skipped_days(
+    office: Office,
+    people: Sequence[Person],
+    measured: Mapping[tuple[str, date], MarkedEnergy],
+    filled: Mapping[tuple[str, date], MarkedEnergy],
+) -> dict[date, list[str]]:
+    """Return, by billed day, the members with a measured part that no estimate has completed."""
+    names = {item.id: item.member.name for item in people}
+    by_day = defaultdict(list)
+    for (member, day), energy in measured.items():
+        latest = filled.get((member, day)) or energy_of(office, member, day)
+        kept = {item.point for item in latest.points if not is_placeholder(item)} if latest else ()
+        parts = (item for item in energy.points if not is_placeholder(item))
+        if office.settings.bills_day(day) and any(item.point not in kept for item in parts):
+            by_day[day].append(names[member])
+    return dict(by_day)
 
 
 def replaces_readings(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> bool:
