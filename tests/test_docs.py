@@ -26,7 +26,11 @@ from tests.unit.community.banking.books import COMMUNITY, document, member
 from tools.reference import actions, findings
 from tools.reference.pages import PAGES, regenerate_parts
 
+from gridpact import Community
 from gridpact.apps.manual.parser import read_page
+from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.office import Office
+from gridpact.core.errors import InputError
 from gridpact.node import EmbeddedEngine, SimulatedKeys
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -93,13 +97,37 @@ def test_a_month_of_payments(
     assert "<InstdAmt" in Path("payout.xml").read_text()
 
 
-def test_billing_a_month_from_python(tmp_path, monkeypatch, capsys):
-    office = new_office(tmp_path)
-    days = [day_file(tmp_path, date(2026, 11, n)).read_text("utf-8") for n in range(1, 31)]
+def write_month(path: Path, month: int, sun: float = 2.0) -> Path:
+    """Write the readings of the first 30 days of a month in 2026."""
+    files = (day_file(path.parent, date(2026, month, n), sun=sun) for n in range(1, 31))
+    days = [file.read_text("utf-8") for file in files]
     rows = [days[0], *(text.partition("\n")[2] for text in days[1:])]
+    path.write_text("\n".join(map(str.strip, rows)), "utf-8")
+    return path
+
+
+def test_a_tenfold_meter_stops_the_billing_from_python(tmp_path, monkeypatch):
+    new_office(tmp_path).folder.rename(tmp_path / "sonnfeld")
     monkeypatch.chdir(tmp_path)
     move_clock(TODAY)
-    Path("november.csv").write_text("\n".join(map(str.strip, rows)), "utf-8")
+    community = Community("sonnfeld")
+    community.apply(ImportReadings([write_month(tmp_path / "september.csv", 9)]))
+    write_month(tmp_path / "november.csv", 11, sun=20)
+    before = Office.open(Path("sonnfeld")).entries
+    (code,) = examples("reference/python-community.md", "## Bill a month")
+    accepting = code.replace("strict=True", 'accept=["gross_values"]')
+    for script, reason in ((code, "strict"), (accepting, "unusual_amount")):
+        with pytest.raises(InputError) as raised:
+            exec(script, {})  # noqa: S102
+        assert reason in [problem.code for problem in raised.value.problems]
+    assert Office.open(Path("sonnfeld")).entries == before
+
+
+def test_billing_a_month_from_python(tmp_path, monkeypatch, capsys):
+    office = new_office(tmp_path)
+    monkeypatch.chdir(tmp_path)
+    move_clock(TODAY)
+    write_month(tmp_path / "november.csv", 11)
     office.folder.rename("sonnfeld")
     (code,) = examples("reference/python-community.md", "## Bill a month")
     for _ in range(2):
