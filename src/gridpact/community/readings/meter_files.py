@@ -17,9 +17,11 @@ from gridpact.community.readings.operator_report import describe_excess, map_rep
 from gridpact.community.readings.register_ends import combine_directions
 from gridpact.community.readings.register_sums import find_sums, scale_copies
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
+from gridpact.community.readings.shapes import SOLAR_WH_MIN
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Energy, Message
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
+from gridpact.energy.metering.detection.channels import is_solar, local_hours
 from gridpact.energy.metering.detection.vocabulary import id_of, owner_in
 from gridpact.energy.metering.double_counts import describe_double_count, is_same_curve
 from gridpact.energy.metering.profile import Role
@@ -29,12 +31,14 @@ from gridpact.energy.tables.calendar import parse_zone
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
+    from datetime import tzinfo
     from pathlib import Path
 
     from numpy.typing import NDArray
 
     from gridpact.community.member_types import Holding, Member
     from gridpact.community.readings.series import RegisterSum
+    from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.types import (
         FileFormat,
         MeterData,
@@ -96,7 +100,7 @@ def read_member_readings(
     if report := map_report(data, members, zone):
         excess = list(describe_excess(data, zone))
         return MeterFiles(report, data.formats, notes, [], excess, absent)
-    readings, warnings, miscounts = _assign_series(data, members, finder)
+    readings, warnings, miscounts = _assign_series(data, members, finder, zone)
     is_known = any(map(finder.find_holdings, data.series))
     # A member's message may complete no interval, because its other direction comes later.
     if readings.unread.all() and not (is_message and is_known):
@@ -150,7 +154,8 @@ def _divide_rises(
     except InputError:  # The files agree on all readings, so they differ only within a gap.
         return None
     is_wrong = any(finder.find_holdings(item) for item in data.series if not item.matches_rises)
-    return None if is_wrong else _assign_series(data, members, finder)[0]
+    zone = parse_zone(options.time_zone)
+    return None if is_wrong else _assign_series(data, members, finder, zone)[0]
 
 
 def _divide_each(
@@ -163,7 +168,7 @@ def _divide_each(
         if divided is None:
             return []
         data = read_with_gaps([path], options)
-        readings = _assign_series(data, members, finder)[0]
+        readings = _assign_series(data, members, finder, parse_zone(options.time_zone))[0]
         parts.append((divided, find_sums(readings, divided, data.slot_length_s)))
     return parts
 
@@ -182,7 +187,7 @@ def names_member(path: Path, members: Sequence[Member], options: ReadOptions) ->
 
 
 def _assign_series(
-    data: MeterData, members: Sequence[Member], finder: PointFinder
+    data: MeterData, members: Sequence[Member], finder: PointFinder, zone: tzinfo
 ) -> tuple[Readings, list[Message], list[Message]]:
     """Sum the series by metering point and direction; return warnings and miscounts with them."""
     points = sorted({holding.point for member in members for holding in member.holdings})
@@ -192,6 +197,7 @@ def _assign_series(
     ends: dict[tuple[int, int], list[RegisterEnds | None]] = defaultdict(list)
     warnings: list[Message] = []
     miscounts: list[Message] = []
+    hours = local_hours(data.starts_s, zone)
     for series in select_grid_series(data.series, miscounts):
         candidates = finder.find_holdings(series)
         target = _choose_holding(series, candidates)
@@ -200,6 +206,8 @@ def _assign_series(
                 warnings.append(_describe_unassigned(series, candidates))
             continue
         direction, holding = target
+        if direction == TAKEN and any(candidate.gives for candidate in candidates):
+            miscounts += _check_assumed_consumption(series, hours)
         place, flags = (direction, rows[holding.point]), series.flags
         if place in sources:
             flags = _merge_flags(holding.point, series, *sources[place], len(candidates))
@@ -219,6 +227,23 @@ def _assign_series(
         for pair in combine_directions(point, ends[TAKEN, row], ends[FED_IN, row])
     ]
     return replace(readings, register_ends=register_ends), warnings, miscounts
+
+
+def _check_assumed_consumption(series: MeterSeries, hours: IntArray) -> Iterator[Message]:
+    """Doubt a solar curve whose direction neither its file nor the member table decides."""
+    is_read = series.flags < Flag.FILLED
+    energy_wh = series.energy_wh[is_read]
+    # Behind a battery, the last few Wh of real consumption can have any shape.
+    is_doubtful = not series.role_is_stated and energy_wh.sum() >= SOLAR_WH_MIN
+    if is_doubtful and is_solar(hours[is_read], energy_wh):
+        yield Message(
+            "{origin} states no direction and is read as consumption, but looks like solar power; "
+            "if it is the feed-in, {remedy}",
+            origin=series.origin,
+            remedy=Message("add --set columns.NAME=export").in_browser(
+                Message("say so under “Map columns”")
+            ),
+        )
 
 
 def _merge_flags(
