@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 EarlyDebits = dict[tuple[str, str], list[BankRow]]
 """The early rows that count as a direct debit, by the id of its batch and its reference."""
-_DEBIT_WORDS = re.compile(
+DEBIT_WORDS = re.compile(
     r"\b(?:(?:basis|einzel|erst|folge|sammel)?lastschrift(?:einzug|einreichung)?|einzug"
     r"|direct debit|incasso|pr[eé]l[eè]vement)\b",
     re.IGNORECASE,
@@ -51,7 +51,7 @@ def find_early_debits(
             early[batch.id, item.reference] = [
                 row
                 for row in rows
-                if row.day in days or row.mandate_id == item.route or _DEBIT_WORDS.search(row.text)
+                if row.day in days or row.mandate_id == item.route or DEBIT_WORDS.search(row.text)
             ]
     return early
 
@@ -60,7 +60,7 @@ def is_early_total(row: BankRow, batch: Batch) -> bool:
     """Return whether a row with a batch's total is called a direct debit, before the due date."""
     if batch.created is None or batch.cents <= 0 or row.is_transfer:
         return False
-    return batch.created <= row.day < batch.day and bool(_DEBIT_WORDS.search(row.text))
+    return batch.created <= row.day < batch.day and bool(DEBIT_WORDS.search(row.text))
 
 
 def _list_candidates(

@@ -13,11 +13,16 @@ from tests.unit.community.payments.test_reconciliation import (
     row,
 )
 
+from gridpact.community.actions.books.entries import CategorizeEntry
+from gridpact.community.actions.payments.bank import BookPayments
+from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.database.bank import State
+from gridpact.community.findings import Level
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.views.books.entries import Category
 
 TODAY = date(2026, 7, 25)
 
@@ -80,3 +85,28 @@ def test_a_batch_whose_items_are_booked_takes_no_other_sum(june, planned, day, i
     paid_cents = 192 if is_transfer and day == 22 else 96
     assert books.matcher.items[ADA_JUNE].paid_cents == paid_cents
     assert books.matcher.list_open_batches(other) == ([debits] if is_transfer and day > 22 else [])
+
+
+@pytest.mark.parametrize(
+    ("cents", "text", "is_restored", "is_asked"),
+    [
+        (250, f"DD-{'A' * 20}", False, True),
+        (-250, f"CT-{'A' * 20}", False, True),
+        (-30, f"Entgelt DD-{'A' * 20}", True, False),
+        (192, "Sammler", True, True),
+        (-160, "Sammler", True, True),
+        (250, "Sammellastschrift", True, True),
+        (192, "Spende", False, False),
+        (250, "Spende", True, False),
+    ],
+)
+def test_ignoring_the_sum_of_a_lost_batch_is_a_question(june, cents, text, is_restored, is_asked):
+    if is_restored:
+        confirm_restore(june)
+    books = Reconciliation(june)
+    add(books, State.UNMATCHED, row(cents, text))
+    books.commit(key_of(june))
+    for action in BookPayments(ignored=["E1"]), CategorizeEntry("E1", Category("Other")):
+        findings = action.plan(june, TODAY).findings
+        questions = [item.code for item in findings if item.level is Level.CONFIRM]
+        assert questions == (["file_maybe_sent"] if is_asked else [])

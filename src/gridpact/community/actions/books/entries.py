@@ -11,13 +11,14 @@ from gridpact.community.actions.books.other_entries import (
     reverse_entry,
 )
 from gridpact.community.actions.types import Action, ActionOutcome, DirectAction, Plan, Session
-from gridpact.community.database.bank import PENDING
+from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.payments.balances import entries_of
 from gridpact.community.payments.diverted_transfers import (
     DivertedTransfer,
     find_diverted_transfers,
     store_questions,
 )
+from gridpact.community.payments.lost_batches import check_ignored_sums
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.entries import Category
 from gridpact.core.errors import InputError, Problem
@@ -71,11 +72,15 @@ class CategorizeEntry(Action[None, None]):
     def plan(self, office: Office, today: date) -> Plan[None]:
         """Check an unmatched bank entry, for which a category decides that it pays no invoice."""
         findings = [transfer.question.finding for transfer in self._find_diverted(office)]
+        findings += check_ignored_sums(office, self._list_decided(office), today)
         return Plan(None, findings, needs_key=False)
 
-    def _find_diverted(self, office: Office) -> list[DivertedTransfer]:
+    def _list_decided(self, office: Office) -> list[Entry]:
         entries = entries_of(office).values()
-        decided = [item for item in entries if item.label == self.voucher and item.state in PENDING]
+        return [item for item in entries if item.label == self.voucher and item.state in PENDING]
+
+    def _find_diverted(self, office: Office) -> list[DivertedTransfer]:
+        decided = self._list_decided(office)
         return find_diverted_transfers(Reconciliation(office), decided) if decided else []
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[None]:

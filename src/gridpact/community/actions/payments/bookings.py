@@ -23,7 +23,7 @@ from gridpact.community.payments.diverted_transfers import (
     find_diverted_transfers,
     store_questions,
 )
-from gridpact.community.payments.lost_batches import find_lost_batches
+from gridpact.community.payments.lost_batches import check_ignored_sums, find_lost_batches
 from gridpact.community.payments.other_items import suggest_accounts
 from gridpact.community.payments.reconciliation import Reconciliation, check_ledger_behind
 from gridpact.community.payments.statement_balances import (
@@ -249,6 +249,8 @@ def draft_booking(
     books.match_waiting()
     diverted = find_diverted_transfers(books, decided)
     findings += (transfer.question.finding for transfer in diverted)
+    unassigned = [entry for entry in decided if entry.state is State.IGNORED]
+    findings += check_ignored_sums(office, unassigned, today)
     digests = [hash_file(path) for path in files]
     return Draft(
         books, today, statements, row_ids, scope, tuple(kept), records, digests, findings, diverted

@@ -26,6 +26,8 @@ _BARE_ROWS_MAX = 3
 
 A longer one may be a credit card statement, so the user is asked.
 """
+_RETURN = re.compile(r"(sepa )?(rucklastschrift|retourlastschrift|returned direct debit)\b")
+"""Start of a returned debit's text. A member's transfer "nach Rücklastschrift" starts otherwise."""
 
 
 def sign_of_mark(cell: str) -> int:
@@ -185,6 +187,9 @@ def _question_unsigned(
     )
     balances = layout.columns("balance") or (layout.other_columns if layout.key else ())
     may_be_debits |= not options.is_replay and _has_balance(layout, rows, balances, -1)
+    # A return without its minus sign would pay the invoice a second time.
+    returns = (_RETURN.match(normalize_word(cell)) for row in rows for cell in row.cells)
+    may_be_debits |= not options.is_replay and any(returns)
     if may_be_debits or is_bare or has_both_parties or len(own_columns) > 1:
         return ask_for_direction(
             rows[0].place, Message("No amount has a sign, and no column states a direction.")

@@ -214,3 +214,11 @@ def test_short_balance_rows_do_not_set_the_width_of_a_table():
 def test_a_period_stays_in_the_text_by_which_stored_payments_are_recognized():
     (row,) = read("Datum;Text;Betrag|15.07.2026;01.06.2026 bis 30.06.2026;-1,00").rows
     assert row.text == "01.06.2026 bis 30.06.2026"
+
+
+def test_a_return_without_a_sign_is_not_taken_for_a_payment():
+    table = "Datum;Betrag;Verwendungszweck|15.07.2026;12,00;{} 2026-0001"
+    with pytest.raises(InputError):
+        read(table.format("Rücklastschrift"))
+    assert cents(table.format("Rücklastschrift"), direction="out") == [-1200]
+    assert cents(table.format("Zahlung nach Rücklastschrift")) == [1200]
