@@ -325,6 +325,18 @@ def test_a_direction_that_the_table_excludes_is_skipped_without_a_warning(folder
     assert [plan.fed_in_wh for plan in report.imported.values()] == [0]
 
 
+def test_shared_energy_in_an_excluded_direction_is_a_question(folder):
+    def write(point, day, wh, *, feeds_in=False):
+        values = dict.fromkeys(list_starts(day), 50)
+        shared = dict.fromkeys(values, wh)
+        return consumption_record(point, values, CREATED, feeds_in=feeds_in, shared=shared)
+
+    for day in DAYS:
+        plants = write(SUN, day, 20, feeds_in=True), write(BEN, day, 10, feeds_in=True)
+        list_held(folder, write(ADA, day, 30), write(BEN, day, 0), *plants)
+    assert "allocation_unbalanced" in list_close_codes(folder)
+
+
 def test_totals_are_exported_and_erased_with_their_member(folder):
     totals = [write_total(1000, point=point) for point in (ADA, BEN, "STRANGER")]
     list_held(folder, *totals, write_swiss_day(DAYS[0], CREATED)[1][0])
