@@ -1,4 +1,4 @@
-"""Output folders, in which gridpact replaces only files that it wrote and that are unchanged.
+"""Output files and folders. gridpact replaces only files that it wrote and that are unchanged.
 
 A hidden list has the hash of every output. Nothing else is ever deleted, and a file that is in the
 way is renamed within the folder, so that even a killed command loses none.
@@ -87,6 +87,43 @@ def replace_output(
                 aside.rename(place)
         except OSError as error:
             raise StoreError(f"{error.filename}: cannot be moved: {error.strerror}") from error
+
+
+@contextmanager
+def replace_file(path: Path) -> Iterator[None]:
+    """Let a block write the file that a user has named, and keep a file of theirs with that name.
+
+    Raises:
+        StoreError: the file that is in the way cannot be renamed.
+    """
+    folder, moved = path.parent, None
+    # A link, a device and the empty file of `mktemp` hold nothing that could be lost.
+    has_content = path.is_file() and not path.is_symlink() and path.stat().st_size > 0
+    earlier = read_file_list(folder).get(path.name, Output(""))
+    if has_content and not is_unchanged(folder, path.name, earlier):
+        try:
+            moved = _move_to_free_name(path, path)
+        except OSError as error:
+            raise StoreError(f"{path}: cannot be moved: {error.strerror}") from error
+    try:
+        yield
+    except BaseException:
+        if moved:
+            moved.replace(path)
+        raise
+    if moved and _hash_content(moved) == _hash_content(path):
+        moved.unlink()
+    elif moved:
+        log.warning("renamed a file to keep it", file=str(path), to=moved.name)
+    if path.is_file() and not path.is_symlink():
+        with suppress(StoreError):  # In /tmp, another user may own the list.
+            record_outputs(folder, "file", [path])
+
+
+def write_output(path: Path, data: bytes | bytearray, mode: int = 0o666) -> None:
+    """Write a file atomically, under the rule of `replace_file`."""
+    with replace_file(path):
+        write_atomically(path, data, mode)
 
 
 def is_unused(folder: Path) -> bool:

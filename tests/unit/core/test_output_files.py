@@ -13,8 +13,10 @@ from gridpact.core.output_files import (
     FILE_LIST,
     is_unused,
     list_unhashed,
+    replace_file,
     replace_output,
     require_output_folder,
+    write_output,
 )
 
 
@@ -150,3 +152,28 @@ def test_a_kill_before_any_rename_loses_nothing(tmp_path, has_list):
         if killed.returncode != 9:
             break
     assert (killed.returncode, renames > 5) == (0, True)
+
+
+def test_a_single_output_replaces_only_an_unchanged_output(tmp_path):
+    path = tmp_path / "a.csv"
+    path.write_text("mine")
+    write_output(path, b"first")
+    write_output(path, b"second")
+    assert read(tmp_path) == {"a.csv": "second", "a-2.csv": "mine"}
+    path.write_text("edited")
+    write_output(path, b"third")
+    assert read(tmp_path) == {"a.csv": "third", "a-2.csv": "mine", "a-3.csv": "edited"}
+
+
+@pytest.mark.parametrize("text", ["", "new"])
+def test_an_empty_or_equal_file_is_not_kept(tmp_path, text):
+    write(tmp_path, text, "a.csv")
+    write_output(tmp_path / "a.csv", b"new")
+    assert read(tmp_path) == {"a.csv": "new"}
+
+
+def test_a_failed_single_output_leaves_the_users_file_in_place(tmp_path):
+    write(tmp_path, "mine", "a.csv")
+    with pytest.raises(KeyboardInterrupt), replace_file(tmp_path / "a.csv"):
+        raise KeyboardInterrupt
+    assert read(tmp_path) == {"a.csv": "mine"}

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import read_text, write_atomically
+from gridpact.core.files import read_text
+from gridpact.core.output_files import write_output
 from gridpact.core.text.translation import Message
 from gridpact.ledger.anchoring.communities import CommunityChange
 
@@ -30,7 +31,7 @@ _FORMAT = "gridpact-parent-request/1"
 
 def write_request(path: Path, change: CommunityChange) -> None:
     """Write a request file."""
-    write_atomically(path, msgspec.json.encode(_RequestFile(_FORMAT, change)) + b"\n")
+    write_output(path, msgspec.json.encode(_RequestFile(_FORMAT, change)) + b"\n")
 
 
 def read_request(path: Path) -> CommunityChange:

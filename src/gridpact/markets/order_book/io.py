@@ -19,8 +19,8 @@ from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, closest, shown
-from gridpact.core.files import write_atomically
 from gridpact.core.model import PlacedOrder, Side
+from gridpact.core.output_files import write_output
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import INT64_MAX, MICRO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
@@ -155,7 +155,7 @@ def write_trades(path: Path, cleared: Sequence[tuple[SlotBook, Matching]]) -> No
     for book, result in cleared:
         slot = (book.slot,) if with_slot else ()
         writer.writerows((*slot, *row) for row in _trade_rows(book, result))
-    write_atomically(path, text.getvalue().encode())
+    write_output(path, text.getvalue().encode())
 
 
 def _trade_rows(

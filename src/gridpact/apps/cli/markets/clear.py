@@ -13,7 +13,7 @@ from gridpact.apps.cli.markets.blocks import clear_blocks
 from gridpact.apps.cli.markets.sharing import clear_sharing
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents
-from gridpact.core.files import write_atomically
+from gridpact.core.output_files import write_output
 from gridpact.core.registry import Listing, order_books
 
 if TYPE_CHECKING:
@@ -185,7 +185,7 @@ def clear_microgrid(
         },
     }
     if output is not None:
-        write_atomically(output, encode(certificate))
+        write_output(output, encode(certificate))
     if as_json:
         print_json(result)
         return

@@ -337,9 +337,10 @@ def _parse_number(option: str, text: str) -> int:
 
 
 def _write(path: Path, content: bytes) -> None:
-    from gridpact.core.files import OWNER_ONLY, write_atomically
+    from gridpact.core.files import OWNER_ONLY
+    from gridpact.core.output_files import write_output
 
-    write_atomically(path, content, OWNER_ONLY)
+    write_output(path, content, OWNER_ONLY)
     typer.echo(f"Wrote {path}.")
 
 

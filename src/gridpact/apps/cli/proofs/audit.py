@@ -19,7 +19,8 @@ from gridpact.apps.cli.output import (
     progress_bar,
 )
 from gridpact.core.errors import InputError, Problem, hash_from
-from gridpact.core.files import OWNER_ONLY, write_atomically
+from gridpact.core.files import OWNER_ONLY
+from gridpact.core.output_files import write_output
 from gridpact.ledger.kernel.key_parts import parse_last_part
 from gridpact.ledger.kernel.state import owner_of
 
@@ -332,7 +333,7 @@ def write_proof(proof: ProofFile, last: tuple[int, bytes] | None, output: Path) 
     from gridpact.ledger.kernel.blocks import read_record, record_hash
     from gridpact.ledger.kernel.proofs import proof_bytes
 
-    write_atomically(output, proof_bytes(proof), OWNER_ONLY)
+    write_output(output, proof_bytes(proof), OWNER_ONLY)
     root = record_hash(read_record(proof.record)).hex()
     at_tip = "" if last is not None and last[1].hex() == root else " (an earlier block)"
     typer.echo(f"wrote {output}\ncheck it with: gridpact verify {output} --root {root}{at_tip}")
@@ -345,7 +346,7 @@ def _write_anchored(store: LedgerStore, proof: ProofFile, parent: Path, output: 
 
     with open_ledger(parent) as other:
         file = prove_anchored(store, other, proof)
-    write_atomically(output, anchored_bytes(file), OWNER_ONLY)
+    write_output(output, anchored_bytes(file), OWNER_ONLY)
     root = record_hash(read_record(file.anchor.record)).hex()
     typer.echo(f"wrote {output}\ncheck it with: gridpact verify {output} --root {root}")
 
@@ -375,7 +376,7 @@ def _describe_correction(store: LedgerStore, proof: ProofFile, output: Path) -> 
 def _write_decision(store: LedgerStore, height: int, output: Path) -> None:
     from gridpact.node.verification.commit_proofs import decision_bytes, prove_decision
 
-    write_atomically(output, decision_bytes(prove_decision(store, height)))
+    write_output(output, decision_bytes(prove_decision(store, height)))
     typer.echo(f"wrote {output}\ncheck it with: gridpact verify {output} --validators FOLDER")
 
 

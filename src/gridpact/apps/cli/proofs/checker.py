@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from gridpact.core.files import write_atomically
+from gridpact.core.output_files import write_output
 
 
 def checker(
@@ -21,5 +21,5 @@ def checker(
     """
     from gridpact.apps.web.checker import checker_page
 
-    write_atomically(page, checker_page().encode())
+    write_output(page, checker_page().encode())
     typer.echo(f"wrote {page}\nsend it to members, or open it: it needs no network")

@@ -12,7 +12,8 @@ from gridpact.apps.cli.output import file_bytes, progress_bar
 from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder
 from gridpact.apps.cli.proofs.exact_text import money
 from gridpact.apps.cli.proofs.report_copies import find_copies, remove_from
-from gridpact.core.files import OWNER_ONLY, write_atomically
+from gridpact.core.files import OWNER_ONLY
+from gridpact.core.output_files import replace_file, write_output
 
 if TYPE_CHECKING:
     from gridpact.ledger.rules.genesis import Genesis
@@ -38,7 +39,7 @@ def export(
 
     with progress_bar("exporting"):
         value = export_participant(ledger_folder(ledger), participant)
-    write_atomically(output, json.dumps(value, indent=1).encode() + b"\n", OWNER_ONLY)
+    write_output(output, json.dumps(value, indent=1).encode() + b"\n", OWNER_ONLY)
     typer.echo(f"wrote {output}; it contains personal data and secrets, so keep it private")
 
 
@@ -116,7 +117,7 @@ def snapshot(
     from gridpact.ledger.kernel.blocks import record_hash
     from gridpact.node.storage.snapshot_writer import save_snapshot
 
-    with progress_bar("saving the state"):
+    with progress_bar("saving the state"), replace_file(output):
         record, size = save_snapshot(ledger_folder(ledger), output)
     root = record_hash(record).hex()
     typer.echo(

@@ -14,7 +14,8 @@ from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, print_rows, zone_from
 from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder, open_ledger, signing_with
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import OWNER_ONLY, write_atomically
+from gridpact.core.files import OWNER_ONLY
+from gridpact.core.output_files import write_output
 
 if TYPE_CHECKING:
     from gridpact.core.model.certificate_rows import CertificateRow
@@ -179,7 +180,7 @@ def export(
     rows = _list_certificates(ledger, participant)
     if not rows:
         raise InputError([Problem(participant, "holds no certificates and has retired none")])
-    write_atomically(output, certificates_csv(rows, form), OWNER_ONLY)
+    write_output(output, certificates_csv(rows, form), OWNER_ONLY)
     typer.echo(f"wrote {output}: {len(rows)} rows")
 
 

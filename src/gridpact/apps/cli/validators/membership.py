@@ -9,6 +9,7 @@ import typer
 
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.output_files import replace_file
 
 ENGINE = "pbft"
 """Default engine, chosen so that a network's founders need not trust each other."""
@@ -66,7 +67,8 @@ def join(
     else:
         text = "give either --like to join a running network or --genesis to found one"
         raise InputError([Problem("join", text)])
-    write_member(output, member)
+    with replace_file(output):
+        write_member(output, member)
     typer.echo(
         f"each validator's administrator now runs `gridpact validator admit FOLDER {output}`"
     )

@@ -237,7 +237,7 @@ def rotate(
     import msgspec
 
     from gridpact.apps.cli.office.commands import ask
-    from gridpact.core.files import write_atomically
+    from gridpact.core.output_files import write_output
     from gridpact.node.candidacy import require_joined
     from gridpact.node.signer.folder import endorse_successor, read_settings
     from gridpact.node.signer.keyfile import find_passphrase, is_sealed, key_path
@@ -259,12 +259,12 @@ def rotate(
         if settings.kind not in ("pbft", "cometbft"):
             # Scripts from before rules 9 pass this file to `signer accept`.
             statement = endorse_successor(folder, settings.key, secret)
-            write_atomically(out, msgspec.json.encode(statement) + b"\n")
+            write_output(out, msgspec.json.encode(statement) + b"\n")
         key = rotate_signing_key(home, secret)
         typer.echo(f"{settings.name} now signs with {key.hex()}; its old key is erased")
         return
     rotation = endorse_successor(folder, settings.key - 1 if again else settings.key, secret)
-    write_atomically(out, msgspec.json.encode(rotation) + b"\n")
+    write_output(out, msgspec.json.encode(rotation) + b"\n")
     typer.echo(f"{out}: key {rotation.number} is {rotation.new_public.hex()}")
     typer.echo(
         f"each validator, this one last, runs `gridpact validator signer accept FOLDER {out}`"

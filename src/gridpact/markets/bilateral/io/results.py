@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from gridpact.core.files import write_atomically
 from gridpact.core.model import LineKind
+from gridpact.core.output_files import write_output
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import money_nano
 from gridpact.ledger.settlement import trade_id
@@ -89,4 +89,4 @@ def write_settled(path: Path, result: FileSettlement) -> None:
         row | {column: cell_text(row[column]) for column in ("seller", "buyer", "number")}
         for row in list_contracts(result)
     ]
-    write_atomically(path, pl.DataFrame(rows).write_csv().encode())
+    write_output(path, pl.DataFrame(rows).write_csv().encode())

@@ -11,8 +11,8 @@ from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, closest, shown
-from gridpact.core.files import write_atomically
 from gridpact.core.model import IntervalLabel, Side
+from gridpact.core.output_files import write_output
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import QUANTITY_MAX, money_nano
 from gridpact.energy.tables.problems import ProblemLog
@@ -230,7 +230,7 @@ def write_traded(path: Path, file_day: FileDay, choice: Choice) -> None:
         price = choice.cleared.prices_micro_per_kwh[slot]
         names = cell_text(order.order_id), file_day.slots[slot], order.side.name.lower()
         writer.writerow((*names, energy_wh, price, money_nano(price, energy_wh)))
-    write_atomically(path, text.getvalue().encode())
+    write_output(path, text.getvalue().encode())
 
 
 def list_fills(file_day: FileDay, choice: Choice) -> Iterator[tuple[int, FileOrder, int]]:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import write_atomically
+from gridpact.core.output_files import write_output
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.ledger.days.types import Share
@@ -158,7 +158,7 @@ def write_allocations(path: Path, allocations: Allocations) -> None:
             "surplus_wh": allocations.surplus_wh[rows, columns],
         }
     )
-    write_atomically(path, table.write_csv().encode())
+    write_output(path, table.write_csv().encode())
 
 
 def differences(

@@ -63,6 +63,7 @@ def test_export_then_forget_then_forget_again(home: Path) -> None:
     again = call("forget", "ann", home, "--seed", SEED, "--delete-copies")
     assert "was already erased" in again.out
     assert {path.name for path in home.iterdir()} == {
+        ".gridpact-files",
         "ledger",
         "run.json",
         "slots.csv",

@@ -85,7 +85,8 @@ def account(
     from gridpact.community.views.books.records import read_records
     from gridpact.community.views.books.statements import compute_account_statements
     from gridpact.community.views.summary.service import MoneyView
-    from gridpact.core.files import OWNER_ONLY, write_atomically
+    from gridpact.core.files import OWNER_ONLY
+    from gridpact.core.output_files import write_output
 
     office = open_office(folder)
     records = read_records(office)
@@ -93,7 +94,7 @@ def account(
     letter = compose_account_statement(records, MoneyView(office), statement, clock.today(office))
     if pdf:
         _secure_export(folder)
-        write_atomically(pdf, write_pdf(office, letter), OWNER_ONLY)
+        write_output(pdf, write_pdf(office, letter), OWNER_ONLY)
     if as_json:
         print_records(records, **asdict(statement))
     else:

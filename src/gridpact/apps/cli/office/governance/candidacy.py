@@ -45,9 +45,12 @@ def candidate(
     Example: `gridpact community candidate node --name werk --host 10.0.0.2 -o werk.candidate`
     """
     from gridpact.community.trading.validators import create_candidate
+    from gridpact.core.output_files import replace_file
     from gridpact.node.candidacy import read_candidate, write_candidate
 
-    write_candidate(output, create_candidate(folder, name, engine, host, port, replace=replace))
+    candidate = create_candidate(folder, name, engine, host, port, replace=replace)
+    with replace_file(output):
+        write_candidate(output, candidate)
     typer.echo(f"{output}: send it to the office, or to a validator of a running network")
     fingerprint = read_candidate(output).to_admission().compute_fingerprint()
     typer.echo(f"fingerprint, which the others compare before they approve: {fingerprint}")

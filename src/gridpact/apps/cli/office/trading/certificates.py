@@ -80,11 +80,12 @@ def _write_statement(
     office: Office, member: str, account: CertificateAccount, path: Path
 ) -> dict[str, Any]:
     from gridpact.community.views.trading.certificates import write_statement
-    from gridpact.core.files import OWNER_ONLY, write_atomically
+    from gridpact.core.files import OWNER_ONLY
+    from gridpact.core.output_files import write_output
 
     with office.ledger() as store, store.one_moment():
         written = write_statement(store, member, account.month)
-    write_atomically(path, written.data, OWNER_ONLY)
+    write_output(path, written.data, OWNER_ONLY)
     return {"statement": str(path), "height": written.height, "root": written.block_hash}
 
 
