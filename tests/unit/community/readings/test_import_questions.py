@@ -27,9 +27,10 @@ GROSS = {ADA: LOAD, SUN: SOLAR}
 NETTED = {"Ada Moser load (kWh)": LOAD, "Ada Moser PV (kWh)": SOLAR}
 
 
-def write(folder, columns, days=range(1)):
+def write(folder, columns, days=range(1), *, has_unit=True):
     """Write the same quarter-hours for some days; `columns` has their Wh, and the file kWh."""
-    rows = [",".join(["time", *columns])]
+    names = [f"{name} kWh" if name in (ADA, BEN, SUN) and has_unit else name for name in columns]
+    rows = [",".join(["time", *names])]
     for day in days:
         for slot, values in enumerate(zip(*columns.values(), strict=True)):
             time = f"{FIRST + timedelta(day)} {slot // 4:02}:{slot % 4 * 15:02}"
@@ -48,15 +49,16 @@ def list_held(folder):
     return [held.reason for held in report.held]
 
 
-def test_a_column_that_may_be_power_needs_its_unit_once(tmp_path):
+@pytest.mark.parametrize("names", [("Ada Moser consumption", "Sun GmbH export"), (ADA, SUN)])
+def test_a_column_that_may_be_power_needs_its_unit_once(tmp_path, names):
     folder = copy_office(new_office, tmp_path, TABLE).folder
-    columns = {"Ada Moser consumption": [4 * wh for wh in LOAD], "Sun GmbH export": SOLAR}
-    path = write(folder / "inbox", columns)
+    columns = dict(zip(names, ([4 * wh for wh in LOAD], SOLAR), strict=True))
+    path = write(folder / "inbox", columns, has_unit=False)
     assert list_held(folder) == [Reason.FORMAT]
     with pytest.raises(AmbiguousFormatError):
         Community(folder).apply(ImportReadings([path]))
     Community(folder).apply(ImportReadings([path], settings={"unit": "kw"}))
-    Community(folder).apply(ImportReadings([write(tmp_path, columns, [1])]))
+    Community(folder).apply(ImportReadings([write(tmp_path, columns, [1], has_unit=False)]))
     assert energy_of(Office.open(folder), "m1", FIRST + timedelta(1)).points[0].taken_wh == LOAD
 
 

@@ -180,16 +180,14 @@ def test_a_plant_is_silent_from_its_fourteenth_day_on():
     assert check(FEED_IN, [SOLAR, *[zeros] * 14], zeros) == []  # The status has it by now.
 
 
-def test_a_wrong_shape_confirms_no_format_and_waits_in_the_inbox(tmp_path):
+def test_a_wrong_shape_waits_in_the_inbox(tmp_path):
     office = new_office(tmp_path)
     week = [day_file(tmp_path, FIRST + timedelta(number)) for number in range(7)]
     take(office, *week)
     (office.folder / "inbox").mkdir()
     path = day_file(office.folder / "inbox", FIRST + timedelta(7))
-    path.write_text(path.read_text("utf-8").replace(";1,000;", ";0,100;"), "utf-8")
-    assert keep_findings(office, import_of(office, [path], {}, estimates=False)) == []
     assert keep_findings(office, import_of(office, week[:1], {}, estimates=False))
-    path.write_text(path.read_text("utf-8").replace(";0,100;", ";0,110;"), "utf-8")
+    path.write_text(path.read_text("utf-8").replace(";1,000;", ";0,110;"), "utf-8")
     [held] = process_inbox(office, lambda: unlock(office.folder / KEY), 4e9).held
     assert held.reason is Reason.OUTLIER
 

@@ -129,9 +129,9 @@ def _rule_out_power(channels: Sequence[Channel], interval_s: int) -> None:
 
 
 def _may_be_power(channels: Sequence[Channel], interval_s: int) -> bool:
+    # A metering point's id proves nothing, because grid operators also send load profiles in kW.
     return interval_s < SECONDS_PER_HOUR and not any(
-        c.is_register or c.is_energy or _POINT_ID.search(c.owner) or c.text in _ONLY_ENERGY
-        for c in channels
+        c.is_register or c.is_energy or c.text in _ONLY_ENERGY for c in channels
     )
 
 
@@ -179,7 +179,7 @@ def _list_candidates(
     """Return the units that the channels' names allow. Only the first two may be inferred."""
     if is_power:
         return ["kw", "w"]
-    # Files that name metering points by their ids are for billing, and hold energy.
+    # Files that name metering points by their ids are for billing, and mostly hold energy.
     is_energy = any(
         c.is_register or _POINT_ID.search(c.owner) or (c.text in words.ENERGY and not lists_power)
         for c in channels

@@ -28,7 +28,6 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("other_community", Level.CONFIRM, plan.foreign),
         *list_findings("readings_replaced", replacement_level, plan.replacements),
         *list_findings("repeated_file", Level.WARNING, plan.repeats),
-        *list_findings("format_not_confirmed", Level.NOTE, [_describe_withheld_format(plan)]),
         *list_findings("doubtful_readings", Level.WARNING, plan.doubts),
         *list_findings("unknown_age", Level.CONFIRM, plan.unknown_age),
         *list_findings("allocation_unbalanced", Level.CONFIRM, plan.imbalance),
@@ -49,12 +48,6 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("waiting_days", Level.NOTE, plan.waits),
         *note_new_readings(office, plan.days),
     ]
-
-
-def _describe_withheld_format(plan: Import) -> Message | None:
-    if not plan.withholds_format:
-        return None
-    return Message("The file's format is not remembered, because its readings look wrong.")
 
 
 def _describe_late_days(office: Office, plan: Import) -> Message | None:

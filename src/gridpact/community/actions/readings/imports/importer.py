@@ -478,6 +478,6 @@ def keep_findings(office: Office, plan: Import) -> list[Path]:
         write_atomically(path, csv_bytes([Difference._fields, *plan.differences]), OWNER_ONLY)
     if plan.operator_points is not None:
         keep_points(office.folder, plan.operator_points)
-    new_formats = [] if plan.withholds_format else remember_formats(office.folder, plan.formats)
+    new_formats = remember_formats(office.folder, plan.formats)
     record_imported(office.folder, plan.digests)  # last, because the inbox then skips the files
     return new_formats

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.findings import Finding, Level
+from gridpact.community.findings import Finding
 from gridpact.community.readings.gaps import (
     describe_estimated,
     describe_incomplete,
@@ -117,12 +117,6 @@ class Import(NamedTuple):
         warnings = *of_files, *self.comparison.outliers, *self.shapes
         of_messages = *self.foreign, *self.unknown_age, *self.imbalance
         return list(map(str, (*warnings, *of_messages, *self.repeats, *self.skipped_days)))
-
-    @property
-    def withholds_format(self) -> bool:
-        """Whether a new format stays unconfirmed, because it may have caused a wrong shape."""
-        is_new = any(item.basis in {"chosen", "detected"} for item in self.formats)
-        return is_new and any(finding.level is Level.CONFIRM for finding in self.shapes)
 
     @property
     def skipped_days(self) -> list[Message]:

@@ -61,14 +61,14 @@ def test_outliers_stop_a_script_until_it_accepts_each_question(folder, tmp_path)
     assert [amount["outlier"] for amount in result.json["amounts"]] == [False, True]
     assert result.json["outliers"] == result.json["warnings"][:1] != []
     codes = [finding["code"] for finding in result.json["findings"]]
-    assert codes[:3] == ["unusual_amount", "constant_factor", "format_not_confirmed"]
+    assert codes[:2] == ["unusual_amount", "constant_factor"]
     assert (result.code, consumption_wh(folder)) == (0, 24_000)
 
 
 @pytest.mark.parametrize(("typed", "code", "stored_wh"), [("\n", 2, None), ("y\n", 0, 24_000)])
 def test_a_terminal_asks_before_writing_outliers(folder, tmp_path, typed, code, stored_wh):
     assert on_a_terminal("import", folder, day_file(tmp_path, DAY, sun=20), typed=typed) == code
-    assert (consumption_wh(folder), (folder / "formats").exists()) == (stored_wh, False)
+    assert (consumption_wh(folder), (folder / "formats").exists()) == (stored_wh, code == 0)
 
 
 def test_a_dry_run_shows_amounts_and_confirms_no_format(folder, tmp_path):
