@@ -103,7 +103,10 @@ def fill_gaps(data: MeterData, options: ReadOptions) -> MeterData:
         missing = series.flags == Flag.MISSING
         gaps = missing.copy()
         gaps[: missing.argmin()] = gaps[len(gaps) - missing[::-1].argmin() :] = False
-        if policy.leave_gaps and not options.fill_whole_days:
+        count, first = int(gaps.sum()), gaps.argmax()
+        # An import bills no copy unless it is asked for estimates, and then lists them itself.
+        is_import = policy.leave_gaps and not options.fill_whole_days
+        if is_import:
             is_absent = np.logical_and.reduceat(missing, data.first_slots)
             gaps &= ~np.repeat(is_absent, np.diff([*data.first_slots, len(gaps)]))
         if missing.all() or not gaps.any():
@@ -118,12 +121,12 @@ def fill_gaps(data: MeterData, options: ReadOptions) -> MeterData:
             )
             series.energy_wh[missing & ~gaps] = 0
             series.flags[gaps & ~unfilled] = Flag.FILLED
-        count, filled = int(gaps.sum()), int((gaps & ~unfilled).sum())
+        filled = 0 if is_import else int((gaps & ~unfilled).sum())
         fault = Message(
             "{count} slot has no reading, first at {time}",
             "{count} slots have no reading, first at {time}",
             count=count,
-            time=local_text(int(data.starts_s[gaps.argmax()]), zone),
+            time=local_text(int(data.starts_s[first]), zone),
         )
         if filled == count or policy.leave_gaps:
             copied = Message("{number} copied from the week or the day before", number=filled)
