@@ -104,7 +104,11 @@ def list_first_day_questions(office: Office) -> list[Question]:
         kind = get_kind(change.entry.fact)
         note = kind.first_day_note or ""
         command = command_line("answer", office.folder, name, change.first_day or "YYYY-MM-DD")
-        message = join_messages(" ", text, note, f"Answer with `{command}`.").in_browser(
+        remedy = (
+            f"Answer with `{command}`. "
+            "Without an answer, the new value holds for whatever is settled or invoiced next."
+        )
+        message = join_messages(" ", text, note, remedy).in_browser(
             Message(
                 "{subject}: From which day does the new value hold?", subject=change.entry.subject
             )
