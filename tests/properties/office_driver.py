@@ -152,7 +152,7 @@ class Sequence:
     def clients(self):
         return Clients(self.folder, self.seed, self.counts)
 
-    def run(self, command, action=None, today=None):
+    def run(self, command, action=None, today=None, accept=()):
         """Run a command on a freshly opened office. One in five is killed and run again.
 
         Args:
@@ -160,12 +160,12 @@ class Sequence:
         """
         if self.rng.random() < 0.2:
             self.kill(command, after_writes=self.rng.randrange(8))
-        return self.request(command, action, today)
+        return self.request(command, action, today, accept)
 
-    def request(self, command, action, today=None):
+    def request(self, command, action, today=None, accept=()):
         if action is None or self.clients.rng.random() < 0.5:
             return command(Office.open(self.folder))
-        return self.clients.send(action, today or self.today)
+        return self.clients.send(action, today or self.today, accept)
 
     def kill(self, command, after_writes):
         """Keep the folder as it is after some durable writes, so that no cleanup code counts."""
@@ -216,7 +216,10 @@ class Sequence:
         def import_readings(office):
             office.write(import_of(office, [path], {}, estimates=False).tasks, self.key)
 
-        self.run(import_readings, ImportReadings([path]), max(self.today, DAYS[-1]))
+        # The model draws a member's consumption and feed-in independently of each other.
+        self.run(
+            import_readings, ImportReadings([path]), max(self.today, DAYS[-1]), ["gross_values"]
+        )
 
     def send_all_readings(self):
         self.send_readings(DAYS)

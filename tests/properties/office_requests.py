@@ -21,7 +21,7 @@ class Clients:
         self.rng, self.folder, self.counts = Random(f"requests {seed}"), folder, counts
         self.programs = [Community(folder, author="treasurer") for _ in range(2)]
 
-    def send(self, action, today):
+    def send(self, action, today, accept=()):
         """Send an action up to three times, at once with a change of address that is repeated too.
 
         Each of the two must be applied and logged exactly once. Returns the action's result.
@@ -39,7 +39,9 @@ class Clients:
         self.rng.shuffle(attempts)
 
         def attempt(program, request_id):
-            return request_id, program.apply(requests[request_id], request_id=request_id)
+            return request_id, program.apply(
+                requests[request_id], request_id=request_id, accept=accept
+            )
 
         logged = len(self.programs[0].list_history())
         with clock_at(today), date_rehearsals_by_wall_clock(), ThreadPoolExecutor(3) as pool:

@@ -112,7 +112,9 @@ def resume(folder: Path) -> dict[str, object]:
             run_office(folder, "answer", "correction", "bill", "--reason", "Beschluss")
         backdated = ("close", "sonnfeld", "2024-10", "--date", "2024-12-30")
         assert "year_locked" in call("community", *backdated, cwd=folder).err
-        run_office(folder, "close", "2024-10")
+        # Before 0.4.0, the price rose without a first day after October had been settled.
+        undated = () if is_cooperative else ("--accept", "setting_differs")
+        run_office(folder, "close", "2024-10", *undated)
         run_office(folder, "accountant export", "bmd", 2024)
         rows = json.loads(run_office(folder, "books", 2024, "--json"))["balances"]
         if is_cooperative:

@@ -93,10 +93,10 @@ def read_open_items(folder: Path) -> list[str]:
     return sorted(set(re.findall(r"\b2024-\d{4}\b|\b\d+\.\d\d\b", run_office(folder, "status"))))
 
 
-def bill_october(folder: Path) -> dict[str, list[object]]:
+def bill_october(folder: Path, *options: str) -> dict[str, list[object]]:
     """Correct a day of September, and close October."""
     run_office(folder, "import", "corrected.csv", "october.csv", *OWN_PLANT)
-    run_office(folder, "close", "2024-10", "--date", "2024-11-04")
+    run_office(folder, "close", "2024-10", "--date", "2024-11-04", *options)
     return read_october(folder)
 
 

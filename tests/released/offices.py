@@ -155,14 +155,14 @@ def read_battery(folder: Path) -> dict[str, object]:
 
 
 def resume_trading(
-    folder: Path, after_import: Callable[[Path], None] = lambda _: None
+    folder: Path, *options: str, after_import: Callable[[Path], None] = lambda _: None
 ) -> dict[str, list[object]]:
     """Trade the members' last day, and close October."""
     run_office(folder, "advance", "2024-10-04")
     run_office(folder, "import", "october.csv", *OWN_PLANT)
     after_import(folder)
     run_office(folder, "advance", "2024-11-03")
-    run_office(folder, "close", "2024-10")
+    run_office(folder, "close", "2024-10", *options)
     return read_october(folder)
 
 
@@ -195,11 +195,11 @@ def record_contracts(folder: Path) -> None:
     write_expected(folder, resume_contracts)
 
 
-def resume_contracts(folder: Path) -> dict[str, list[object]]:
+def resume_contracts(folder: Path, *options: str) -> dict[str, list[object]]:
     """Accept the open offer, and close October."""
     with at_time("2024-10-24 10:00"):
         run_office(folder, "contract accept", "m2.3", "Cleo Größ")
     with at_time("2024-11-04 10:00"):
         run_office(folder, "import", "october.csv", *OWN_PLANT)
-        run_office(folder, "close", "2024-10")
+        run_office(folder, "close", "2024-10", *options)
     return read_october(folder)

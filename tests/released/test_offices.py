@@ -56,9 +56,11 @@ def skip_idle_weeks(folder):
     assert advance(folder / "sonnfeld", time_s, away_until_s=time_s) == []
 
 
-def resume_trading(folder):
+def resume_trading(folder, *options):
     """Bill October. Only the full size runs its idle weeks hour by hour."""
-    return offices.resume_trading(folder, sized(skip_idle_weeks, lambda _: None))
+    return offices.resume_trading(
+        folder, *options, after_import=sized(skip_idle_weeks, lambda _: None)
+    )
 
 
 def check_september(folder, expected):

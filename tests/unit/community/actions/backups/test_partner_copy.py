@@ -241,13 +241,8 @@ def test_an_older_folder_replaces_the_copy_only_on_request(partners, tmp_path, r
     partners.exchange()
     assert open_store(partners.third).read_head() == good
     assert (read_status(office).state, update_copy(office, key)) == ("diverged", False)
-    run(
-        "community",
-        *{"takeover": ["takeover"], "replace": ["copy", "--replace"]}[remedy],
-        office,
-        "--accept",
-        "copy_discarded",
-    )
+    replace = ["copy", "--replace", "--accept", "copy_discarded"]
+    run("community", *(replace if remedy == "replace" else ["takeover"]), office)
     assert read_status(office).state == "current"
     assert (office / "launch-dismissed").exists() == (remedy == "takeover")
     assert open_store(partners.third).read_head() == open_store(office).read_head() != good

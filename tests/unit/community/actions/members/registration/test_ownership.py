@@ -156,10 +156,10 @@ def test_the_own_iban_is_a_question_and_never_in_a_sepa_file(tmp_path):
     office = start(tmp_path, ADAS, UNMARKED)
     plan = Community(office.folder).plan(ClosePeriod(JUNE))
     assert "own_iban" in [finding.code for finding in plan.findings]
+    assert "own_iban" in list_codes(office)
     assert close(office, JUNE, accept=["own_iban"]) == [("m1", 600), ("m2", 500)]
     sent = Run(Office.open(office.folder), 12, 7)
     assert (sent.paths, len(sent.codes)) == ({}, 1)
-    assert "own_iban" in list_codes(office)
 
     ended = UNMARKED.replace("01.07.2026", "30.06.2026")
     successor = f"4;Own roof;{SUN};Erzeugung;01.07.2026;01.07.2026;{OWN_IBAN};ja\n"
