@@ -346,7 +346,8 @@ def test_a_restored_folder_writes_no_file_while_new_entries_are_unmatched(treasu
     assert restored.count("a.csv") == {"unmatched": 1}
     assert "does not know: E2. List them" in restored.pay("")
     assert not list(restored.folder.glob("payments/*"))
-    restored.pay("--ignore E2")
+    assert "--accept file_maybe_sent" in restored.pay("--ignore E2")
+    restored.pay("--ignore E2 --accept file_maybe_sent")
     assert "send to the bank" in restored.pay("--accept restored")
     restored.pay("--undo E2")
     assert "2 unmatched bank rows" in restored.pay("")
