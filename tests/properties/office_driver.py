@@ -421,6 +421,7 @@ class Sequence:
             [entry] = self.request(
                 lambda office: write_offs.write_off(office, [reference], self.key, self.today),
                 WriteOff([reference]),
+                accept=["large_write_off"],
             )
             open_cents = self.sum_open(lambda entry: entry.day <= self.read_until)[reference]
             assert 0 < entry.row.cents / open_cents <= 1, "more was written off than is open"

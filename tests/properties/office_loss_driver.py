@@ -150,11 +150,12 @@ class Loss:
         if self.fault == f"after a {kind}":
             raise Interrupted
 
-    def apply(self, action, today=None, folder=None):
+    def apply(self, action, today=None, folder=None, accept=()):
         """Apply an action, and return its result; None if its files are held back."""
         with self.simulate(today):
             try:
-                return (Community(folder) if folder else self.program).apply(action).result
+                program = Community(folder) if folder else self.program
+                return program.apply(action, accept=accept).result
             except InputError as error:
                 if {stop.code for stop in list_stops(error)} != {UNCONFIRMED}:
                     raise
@@ -169,17 +170,17 @@ class Loss:
         assert codes in ([], ["copy_behind"] * self.unplugged.exists()), f"false alarm: {codes}"
         self.observe()
 
-    def request(self, command, action, today=None):
+    def request(self, command, action, today=None, accept=()):
         if command is None or (self.target and action and self.rng.random() < 0.5):
-            return self.apply(action, today)
+            return self.apply(action, today, accept=accept)
         result = command(Office.open(self.folder))
         if self.target:
             self.copy()
         return result
 
-    def run(self, command, action=None, today=None):
+    def run(self, command, action=None, today=None, accept=()):
         def step(_office=None):
-            return self.request(command, action, today)
+            return self.request(command, action, today, accept)
 
         if self.target is not None and self.rng.random() < (0.5 if self.is_ending else 0.25):
             self.crash(step)
@@ -373,10 +374,10 @@ class SharingLoss(Loss, Sequence):
 
 
 class TradingLoss(Loss, TradingSequence):
-    def apply(self, action, today=None, folder=None):
+    def apply(self, action, today=None, folder=None, accept=()):
         # The market ran on a rehearsal's clock, and a rehearsal writes no files for the bank.
         with patch.object(Office, "is_rehearsal", new=action.name != CreateBankFiles.name):
-            return super().apply(action, today, folder)
+            return super().apply(action, today, folder, accept)
 
     def change_price(self):
         self.correct_readings()  # The market has set the prices.
