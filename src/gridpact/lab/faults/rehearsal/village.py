@@ -96,7 +96,7 @@ class Village:
         if is_changed:
             day = get_change_day(days)
             # A month keeps the rate of its first day, whereas the meter fee changes at once.
-            monthly[day], meter[day] = 2_250_000, 1_330_000
+            monthly[day], meter[day] = 2_250_000, 1_230_000
         return Terms(
             days[0],
             monthly,

@@ -228,7 +228,7 @@ def test_a_reversed_document_gives_way_to_the_one_that_bills_it_again(tmp_path):
     (office / LEDGER).rename(records / LEDGER)
     shutil.rmtree(office)
     records.rename(office)
-    run("community", "reverse", office, "all")
+    run("community", "reverse", office, "all", "--accept", "entry_reversed")
     assert verify(consortium, lost) == (2, "cancelled", [])
     run("community", "close", office, "2026-10")
     assert verify(consortium, lost) == (2, "cancelled", [])
