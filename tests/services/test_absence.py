@@ -62,7 +62,7 @@ def test_the_absent_catch_up_with_seats_and_erasure(tmp_path):
         consortium.decide([*voters, "coop"], "--remove", "validator-4")
         assert processes.wait("validator-4") == 2
         del homes["validator-4"]
-        run("community", "forget", office, "Ben Kern")
+        run("community", "forget", office, "Ben Kern", "--accept", "erasure_final")
         processes.wait_until(lambda: len(list_confirmed(office)) == 3)
         processes.start("validator-3")
         processes.wait_until(lambda: len(list_confirmed(office)) == 4)
@@ -80,7 +80,7 @@ def test_the_absent_catch_up_with_seats_and_erasure(tmp_path):
         processes.kill("validator-2")  # every block now needs the votes of all who were absent
         assert "m3 was erased on the ledger, but" in run("community", "status", office)
         run("community", "confirm-restore", office)
-        run("community", "forget", office, "m3")
+        run("community", "forget", office, "m3", "--accept", "erasure_final")
         assert "erased" not in run("community", "status", office)
         table = TABLE.rpartition("Ben Kern")[0] + f"Dora Lenz;AT{4:031};Verbrauch;;\n"
         assert "joins: Dora" in admit(office, table)

@@ -143,7 +143,7 @@ def test_a_move_survives_a_lost_partner_and_erasure_reaches_both_ledgers(network
     processes.kill(THIRD)
     network.wait_for_peers(2)
     assert call("community", "move", folder).code == 2
-    run("community", "forget", folder, "Eva")
+    run("community", "forget", folder, "Eva", "--accept", "erasure_final")
     network.wait_for_erasure("m4", [THIRD])
     before = network.read_oversight()
     assert all(before)
@@ -156,7 +156,7 @@ def test_a_move_survives_a_lost_partner_and_erasure_reaches_both_ledgers(network
     network.wait_for_erasure("m4", [])
 
     assert all(network.find_bytes(name, secrets["m3"]) for name in NAMES)
-    run("community", "forget", folder, "Ben")
+    run("community", "forget", folder, "Ben", "--accept", "erasure_final")
     network.wait_for_erasure("m3", [FOURTH])
     check_interrupted_switches(network, tmp_path / "copy")
     network.start(FOURTH)

@@ -265,7 +265,7 @@ def erase_invoiced_member(parent):
     data = pdf.read_bytes()
     with clock_at(date(2027, 6, 1)):
         run("community", "bank", "write-off", consortium.office, document.number)
-        run("community", "forget", consortium.office, "Ada Moser")
+        run("community", "forget", consortium.office, "Ada Moser", "--accept", "erasure_final")
     return consortium.third, data
 
 

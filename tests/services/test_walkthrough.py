@@ -310,7 +310,7 @@ def write_readings(path: Path, first_day: date, days: int, sun_kw: int = 2) -> P
         f"{start:%d.%m.%Y %H:%M};0,25;0,25;{sun_kwh if start.hour in SUNNY else 0}"
         for start in starts
     )
-    return write_table(path, f"Zeit;{ADA};{BEN};{SUN}", *rows)
+    return write_table(path, f"Zeit;{ADA} kWh;{BEN} kWh;{SUN} kWh", *rows)
 
 
 def write_table(path: Path, *rows: str) -> Path:

@@ -53,7 +53,7 @@ def state_solar(table):
 
 def admit(folder, table=TABLE, *options):
     """Read a member table. Where technologies count and no plant has a fuel, plants are solar."""
-    office = Office.open(folder)
+    office = Office.open(folder, may_lack_members=True)
     has_fuel = office.view.list_names(fuel_key(""))
     if (office.market.carbon or office.settings.certificates) and not has_fuel:
         table = state_solar(table)

@@ -166,7 +166,7 @@ def test_limits_go_on_after_a_move_and_after_a_limited_member_is_erased(tmp_path
     run("community", "close", folder, "2027-06")
     before_wh = read_limit_wh(folder, "m8", locate_hour(last, 12))
     end_days(Office.open(folder), unlock(folder / KEY), last + 9 * DAY)
-    run("community", "forget", folder, "Home m8")
+    run("community", "forget", folder, "Home m8", "--accept", "erasure_final")
     view = Office.open(folder).view
     assert view.keys("grid-limits/") == view.keys("paths/") == view.keys("connection/m8/") == []
 

@@ -18,6 +18,6 @@ def test_the_prices_of_format_8_hold_on_all_days():
         db.commit()
         migrations.apply_migrations(db)
         assert list(db.execute("SELECT * FROM supplier_prices")) == [
-            ("m1", date.min.isoformat(), 285_000, None, "", "", 0),
-            ("m2", date.min.isoformat(), None, 0, "", "", 0),
+            ("m1", date.min.isoformat(), 285_000, None, "", "", 0, "feed_in"),
+            ("m2", date.min.isoformat(), None, 0, "", "", 0, "retail"),
         ]

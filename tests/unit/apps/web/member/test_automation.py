@@ -214,7 +214,7 @@ def test_the_choices_are_validated_exported_and_erased(folder):
     choices = exported["preferences"]["automation"]
     assert (choices["spare_power"], choices["battery"]["capacity_kwh"]) == (True, 10)
     assert len(exported["battery_history"]) == 1
-    run("community", "forget", folder, "m1")
+    run("community", "forget", folder, "m1", "--accept", "erasure_final")
     assert "m1" not in read_all_preferences(folder)
     assert not list_battery_reports(folder, "m1")
 

@@ -53,7 +53,7 @@ def folder(tmp_path_factory):
     path = write_day(office.folder.parent, 30)
     # In two hours, Ada feeds in more than she takes.
     path.write_text(path.read_text("utf-8").replace(";0,500", ";3,000", 2), "utf-8")
-    run("community", "import", office.folder, path)
+    run("community", "import", office.folder, path, "--accept", "gross_values")
     trade(office.folder, 31, 7)
     run("community", "close", office.folder, "2026-11")
     return office.folder

@@ -267,6 +267,6 @@ def test_a_report_is_exported_and_erased(tmp_path):
     exported = export_member(office, read_people(office.folder)[0])
     assert exported["battery_report"] == {"at_s": 5, "charge_permille": 400}
     assert exported["battery_history"] == [exported["battery_report"]]
-    run("community", "forget", office.folder, "m1")
+    run("community", "forget", office.folder, "m1", "--accept", "erasure_final")
     assert list_battery_reports(office.folder, "m1") == []
     assert read_battery_report(office.folder, "m1") is None

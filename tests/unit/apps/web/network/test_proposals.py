@@ -112,7 +112,7 @@ def test_saving_the_market_terms_makes_a_proposal(folder):
 
 def test_the_office_sees_which_validators_have_confirmed_an_erasure(folder):
     admit(folder)
-    run("community", "forget", folder, "Ben Kern")
+    run("community", "forget", folder, "Ben Kern", "--accept", "erasure_final")
     for name, key, kind in (
         ("office", folder / KEY, Kind.REQUEST_ERASURE),
         ("validator-2", key_of(folder, 2), Kind.CONFIRM_ERASURE),
