@@ -365,4 +365,4 @@ def write_readings(path: Path, first_day: date, days: int, ada_kw: int = 2) -> P
         rosa_kw = 8 if 10 <= start.hour < 14 else 2 if 8 <= start.hour < 16 else 0
         cells = (f"{kw / 4:.3f}".replace(".", ",") for kw in (rosa_kw, ada_kw, 1, 0.6))
         rows.append(";".join([f"{start:%d.%m.%Y %H:%M}", *cells]))
-    return write_table(path, ";".join(["Zeit", *POINTS]), *rows)
+    return write_table(path, ";".join(["Zeit", *(f"{point} kWh" for point in POINTS)]), *rows)
