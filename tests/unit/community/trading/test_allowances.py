@@ -108,11 +108,11 @@ def list_carbon_rows(folder, member):
     ]
 
 
-def correct_ada(folder, kwh):
+def correct_ada(folder, kwh, *options):
     """Import 29 November again, with another consumption for Ada's first hour."""
     path = write_day(folder.parent, 29)
     path.write_text(path.read_text("utf-8").replace("00:00;1,000", f"00:00;{kwh}", 1), "utf-8")
-    run("community", "import", folder, path)
+    run("community", "import", folder, path, *options)
     return select(show(folder, "Ada Moser"), 1, "emitted_g", "fine_nano", "refunded_nano")["m1"]
 
 
@@ -124,7 +124,11 @@ def test_trades_fines_and_refunds_reach_invoices_that_verify(story, tmp_path):
     # A kWh less saves 3.2 kg / 24. More consumption takes the refund back, but adds no fine.
     assert correct_ada(folder, "0,000") == (6266, 1_400_000_000, 134_000_000)
     assert correct_ada(folder, "9,000") == (7466, 1_400_000_000, 0)
-    assert correct_ada(folder, "0,000") == (6266, 1_400_000_000, 134_000_000)
+    assert correct_ada(folder, "0,000", "--accept=readings_replaced") == (
+        6266,
+        1_400_000_000,
+        134_000_000,
+    )
     require_explained_balances(folder)
     catch_up(folder, 35, 1)
     close_december(folder)
@@ -193,7 +197,7 @@ def test_a_late_last_day_also_bills_the_day_of_the_trade_again(story, tmp_path):
 def test_a_correction_before_the_close_changes_the_count(story, tmp_path):
     folder = shutil.copytree(story.trading, tmp_path / "c")
     assert correct_ada(folder, "4,000") == (6800, 1_800_000_000, 0)
-    assert correct_ada(folder, "1,000") == (6400, 1_400_000_000, 0)
+    assert correct_ada(folder, "1,000", "--accept=readings_replaced") == (6400, 1_400_000_000, 0)
     assert get_corrections(Office.open(folder).view, "m1").days == []
 
 
