@@ -10,9 +10,9 @@ import numpy as np
 
 from gridpact.core.arguments import check_types
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.registry import load, order_books
+from gridpact.core.registry import order_books
 from gridpact.ledger.orderbook.orders import Orders
-from gridpact.markets.order_book.file_clearing import TIES
+from gridpact.markets.order_book.book_clearing import check_tie, clear_books, list_trade_columns
 
 if TYPE_CHECKING:
     import polars as pl
@@ -83,9 +83,7 @@ def clear_auction(
     check_types(tie=(tie, str), market=(market, str))
     import polars as pl
 
-    problems: list[Problem] = []
-    if tie not in TIES:
-        problems.append(Problem("tie", f"{tie!r} is not one of: {', '.join(TIES)}"))
+    problems = check_tie("tie", tie)
     markets = order_books()
     if market not in markets:
         problems.append(Problem("market", f"{market!r} is not one of: {', '.join(markets)}"))
@@ -93,20 +91,9 @@ def clear_auction(
     demand, supply = sides
     if problems or demand is None or supply is None:
         raise InputError(problems)
-    cleared = load(markets[market].match)(demand, supply, TIES[tie])
-    trades = cleared.trades
+    (cleared,) = clear_books([(demand, supply)], market, tie)
     return Clearing(
-        trades=pl.DataFrame(
-            {
-                "stage": trades.stage,
-                "offer": trades.offer,
-                "bid": trades.bid,
-                "energy_wh": trades.energy_wh,
-                "price_sum_micro_per_kwh": trades.price_sum_micro_per_kwh,
-                "payment_nano": trades.payment_nano,
-                "income_nano": trades.income_nano,
-            }
-        ),
+        trades=pl.DataFrame(list_trade_columns(cleared.trades)),
         reference_price_micro_per_kwh=cleared.reference_price_micro_per_kwh,
         remaining_bid_wh=cleared.remaining_bid_wh,
         remaining_offer_wh=cleared.remaining_offer_wh,

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
 import polars as pl
 
-from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import TieRule
-from gridpact.core.registry import MARKETS, load
+from gridpact.core.errors import InputError
+from gridpact.markets.order_book.book_clearing import check_tie, clear_books, list_trade_columns
 from gridpact.markets.order_book.io import SlotBook, read_orders
 
 if TYPE_CHECKING:
@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from gridpact.ledger.orderbook.matching import Matching
 
-TIES = {rule.name.lower(): rule for rule in TieRule}
-
 
 def clear_order_file(file: Path, market: str, tie: str) -> list[tuple[SlotBook, Matching]]:
     """Clear each slot of an order file separately, earliest first.
@@ -26,17 +24,15 @@ def clear_order_file(file: Path, market: str, tie: str) -> list[tuple[SlotBook, 
     Raises:
         InputError: the tie rule is unknown or the file is invalid; lists all problems.
     """
-    problems = []
-    if tie not in list(TIES):  # A caller's value may have no hash.
-        problems.append(Problem("--tie", f"{tie!r} is not one of: {', '.join(TIES)}"))
+    problems = check_tie("--tie", tie)
     try:
         books = read_orders(file).books
     except InputError as error:
         raise InputError([*problems, *error.problems]) from None
     if problems:
         raise InputError(problems)
-    match = load(MARKETS[market].match)
-    return [(book, match(book.bids, book.offers, TIES[tie])) for book in books]
+    matchings = clear_books([(book.bids, book.offers) for book in books], market, tie)
+    return list(zip(books, matchings, strict=True))
 
 
 def list_prices(cleared: Sequence[tuple[SlotBook, Matching]]) -> list[int]:
@@ -72,23 +68,19 @@ def tabulate_slots(cleared: Sequence[tuple[SlotBook, Matching]]) -> pl.DataFrame
 
 def tabulate_trades(cleared: Sequence[tuple[SlotBook, Matching]]) -> pl.DataFrame:
     """Return the trades of all slots with their parties, in exact units."""
-    tables = []
+    labels = []
     for book, matching in cleared:
-        trades = matching.trades
-        names = {
-            "slot": [book.slot] * len(trades),
-            "seller": [book.offer_participants[row] for row in trades.offer],
-            "buyer": [book.bid_participants[row] for row in trades.bid],
-            "seller_order": [book.offer_ids[row] for row in trades.offer],
-            "buyer_order": [book.bid_ids[row] for row in trades.bid],
-        }
-        numbers = {
-            "stage": trades.stage,
-            "energy_wh": trades.energy_wh,
-            "price_sum_micro_per_kwh": trades.price_sum_micro_per_kwh,
-            "payment_nano": trades.payment_nano,
-        }
-        # The types are stated, because a slot may have no trades.
-        texts = pl.DataFrame(names, schema=dict.fromkeys(names, pl.String))
-        tables.append(texts.hstack(pl.DataFrame(numbers).cast(pl.Int64)))
-    return pl.concat(tables)
+        rows = zip(matching.trades.offer.tolist(), matching.trades.bid.tolist(), strict=True)
+        sellers, buyers = book.offer_participants, book.bid_participants
+        labels += [
+            (book.slot, sellers[offer], buyers[bid], book.offer_ids[offer], book.bid_ids[bid])
+            for offer, bid in rows
+        ]
+    # The types are stated, because there may be no trades.
+    schema = dict.fromkeys(("slot", "seller", "buyer", "seller_order", "buyer_order"), pl.String)
+    slots = [list_trade_columns(matching.trades) for _, matching in cleared]
+    numbers = {
+        name: np.concatenate([columns[name] for columns in slots], dtype=np.int64)
+        for name in ("stage", "energy_wh", "price_sum_micro_per_kwh", "payment_nano")
+    }
+    return pl.DataFrame(labels, schema=schema, orient="row").hstack(pl.DataFrame(numbers))
