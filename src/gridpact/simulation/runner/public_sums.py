@@ -18,6 +18,8 @@ from gridpact.simulation.agents.backtested_forecast import BacktestedForecast
 from gridpact.simulation.runner.past_auction import replay_slot
 
 if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
     from gridpact.core.model import Profiles, Scenario
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.scenario.own_tariffs import MemberPrices
@@ -54,30 +56,32 @@ class PublicSums:
         return [sums for of_day in days for sums in of_day]
 
     def _sum_day(self, day: int, metered_wh: IntArray) -> list[scarcity.PublicSum]:
-        profiles, number = self._profiles, self._column_days[0] + day
+        """Return the sums of those slots of a day that a real community would publish."""
+        number = self._column_days[0] + day
         columns = np.arange(*self._column_days.searchsorted([number, number + 1]))
         if not len(columns):  # The time zone skipped this date.
             return []
-        if columns[0] < profiles.history:  # Nobody was metered yet, and the profiles stand in.
-            net_wh = profiles.pv_wh[:, columns] - profiles.load_wh[:, columns]
-        else:
-            net_wh = metered_wh[:, columns - profiles.history]
-        has_enough = np.minimum((net_wh > 0).sum(0), (net_wh < 0).sum(0)) >= scarcity.MEMBERS_MIN
+        sides_wh = _split_sides(self._read_net(columns, metered_wh))
+        # Smaller groups are never published, so their slots need no replay.
+        has_enough = np.count_nonzero(sides_wh, axis=1).min(axis=0) >= scarcity.MEMBERS_MIN
         if not has_enough.any():
             return []
-        columns, net_wh = columns[has_enough], net_wh[:, has_enough]
-        sides_wh = np.maximum([-net_wh, net_wh], 0)  # shape (import and export, members, slots)
+        columns = columns[has_enough]
+        sides_wh = sides_wh[:, :, has_enough]
         traded_wh, wanted_wh = self._replay(day, columns, sides_wh)
-        rest_wh = wanted_wh.sum(axis=1).min(axis=0)
-        is_served = (wanted_wh.sum(axis=1) == rest_wh)[:, None]
-        sharing = np.count_nonzero(traded_wh + wanted_wh * (rest_wh > 0), axis=1)
-        with_rest = np.count_nonzero(sides_wh - traded_wh - wanted_wh * is_served, axis=1)
-        is_public = scarcity.may_publish_shared(sharing, with_rest).all(axis=0)
+        shared_wh, is_public = _sum_shared(sides_wh, traded_wh, wanted_wh)
+        import_wh, export_wh = sides_wh.sum(axis=1)
         starts_s = self._starts_s[columns]
-        times_s = starts_s, starts_s + self._clock.length_s[columns]
-        shared_wh = traded_wh[0].sum(axis=0) + rest_wh
-        table = np.column_stack([*times_s, *sides_wh.sum(axis=1), shared_wh])
+        ends_s = starts_s + self._clock.length_s[columns]
+        table = np.column_stack([starts_s, ends_s, import_wh, export_wh, shared_wh])
         return list(map(scarcity.PublicSum._make, table[is_public].tolist()))
+
+    def _read_net(self, columns: IntArray, metered_wh: IntArray) -> IntArray:
+        """Return each member's energy in the slots of one day; + is export."""
+        profiles = self._profiles
+        if columns[0] < profiles.history:  # Nobody was metered yet, and the profiles stand in.
+            return profiles.pv_wh[:, columns] - profiles.load_wh[:, columns]
+        return metered_wh[:, columns - profiles.history]
 
     def _replay(self, day: int, columns: IntArray, sides_wh: IntArray) -> tuple[IntArray, IntArray]:
         """Return the members' confirmed trades, and their energy that takes part in the remainder.
@@ -121,3 +125,44 @@ class PublicSums:
         registers = [row for row, member in enumerate(scenario.members) if member.registers]
         zone = parse_zone(scenario.time_zone)
         return BacktestedForecast(whole, zone, OPENING_AGE_DAYS, registers=registers)
+
+
+def _split_sides(net_wh: IntArray) -> IntArray:
+    """Return the members' import and export, in the shape (2, members, slots)."""
+    sides_wh: IntArray = np.maximum([-net_wh, net_wh], 0)
+    return sides_wh
+
+
+def _sum_shared(
+    sides_wh: IntArray, traded_wh: IntArray, wanted_wh: IntArray
+) -> tuple[IntArray, NDArray[np.bool_]]:
+    """Return for each slot the energy that members supplied to members, and whether it is public.
+
+    Args:
+        sides_wh: the members' import and export; the other arguments have the same shape.
+        traded_wh: the part of it in confirmed trades.
+        wanted_wh: the part of it that takes part in the remainder.
+
+    In this slot, five members import 300 Wh each and five export 200 Wh each. Each has traded
+    100 Wh. The remainder takes the other 500 Wh of export, and every importer also uses the grid:
+
+    >>> sides_wh = _split_sides(np.array([[-300]] * 5 + [[200]] * 5))
+    >>> traded_wh = np.minimum(sides_wh, 100)
+    >>> wanted_wh = sides_wh - traded_wh
+    >>> _sum_shared(sides_wh, traded_wh, wanted_wh)
+    (array([1000]), array([ True]))
+
+    If one exporter stays out of the remainder, export minus shared energy would reveal its feed-in:
+
+    >>> wanted_wh[1, -1] = 0
+    >>> _sum_shared(sides_wh, traded_wh, wanted_wh)
+    (array([900]), array([False]))
+    """
+    # The remainder serves the smaller side in full, and the larger one in proportion.
+    wanted_by_side_wh = wanted_wh.sum(axis=1)
+    remainder_wh = wanted_by_side_wh.min(axis=0)
+    is_served = (wanted_by_side_wh == remainder_wh)[:, None]
+    members_sharing = np.count_nonzero(traded_wh + wanted_wh * (remainder_wh > 0), axis=1)
+    members_using_grid = np.count_nonzero(sides_wh - traded_wh - wanted_wh * is_served, axis=1)
+    is_side_public = scarcity.may_publish_shared(members_sharing, members_using_grid)
+    return traded_wh[0].sum(axis=0) + remainder_wh, np.asarray(is_side_public.all(axis=0))
