@@ -59,4 +59,4 @@ def test_a_month_is_billed_and_paid(tmp_path, night):
     statement.write_text("\n".join(["Buchungstag;Verwendungszweck;Betrag", *rows]), "utf-8")
     run("community", "bank", "import", folder, statement)
     assert [item.open_cents for item in account_items(Office.open(folder))] == [0, 0, 0]
-    run("audit", folder / LEDGER)
+    run("ledger", "audit", folder / LEDGER)

@@ -286,7 +286,9 @@ def test_a_contract_of_ones_own(
     assert run.code == 0, run.err
     example = runpy.run_path(str(ROOT / "examples" / "contract.py"))
     example["publish_offer"]()
-    _, offer = call("offers", "out/deals", "--time-zone", "Europe/Berlin").out.splitlines()
+    _, offer = call(
+        "ledger", "offers", "out/deals", "--time-zone", "Europe/Berlin"
+    ).out.splitlines()
     assert offer.split() == ["2024-06-09", "12:00", "1", "ben", "sell", "1.0", "0.20"]
     example["sign_contract"]()
     *sent, deal = capsys.readouterr().out.splitlines()

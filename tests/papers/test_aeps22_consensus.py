@@ -287,6 +287,6 @@ def test_fewer_messages_save_hardly_any_time_among_four_delegates(
 
 def test_the_command_refuses_options_of_other_studies() -> None:
     for option in (["--seeds", "3"], ["--day", "day.json"]):
-        result = CliRunner().invoke(app, ["study", "byzantine", *option])
+        result = CliRunner().invoke(app, ["lab", "study", "byzantine", *option])
         assert result.exit_code != 0
         assert f"omit {option[0]}" in str(result.exception) + result.output

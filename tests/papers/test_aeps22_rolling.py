@@ -350,12 +350,14 @@ def test_paying_for_contracts_makes_buyers_more_than_whole_by_known_amounts() ->
 
 
 def test_study_of_an_unknown_name_is_refused() -> None:
-    done = CliRunner().invoke(app, ["study", "weather"])
+    done = CliRunner().invoke(app, ["lab", "study", "weather"])
     assert done.exit_code != 0
 
 
 def test_day_that_cannot_be_read_is_refused(tmp_path: Path) -> None:
-    done = CliRunner().invoke(app, ["study", "microgrids", "--day", str(tmp_path / "none.json")])
+    done = CliRunner().invoke(
+        app, ["lab", "study", "microgrids", "--day", str(tmp_path / "none.json")]
+    )
     assert done.exit_code != 0
 
 

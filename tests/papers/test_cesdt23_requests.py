@@ -108,7 +108,7 @@ def test_the_study_gives_the_papers_amounts_but_no_distance_from_them(
     days: dict[tuple[int, bool], Day], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(study, "simulate_day", lambda _: days[3, True])
-    done = call("study", "community", "--out", tmp_path / "out", "--json")
+    done = call("lab", "study", "community", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     claims = {claim["name"]: claim for claim in done.json["claims"]}
     assert claims["consumers' cost if 30 % of homes generate"]["theirs"] == "68.3\u00a0%"

@@ -141,7 +141,7 @@ def test_every_paper_is_documented_with_all_its_claims() -> None:
 
 
 def test_the_command_rejects_the_seeds_option() -> None:
-    assert call("study", "papers", "--seeds", 3).code == 2
+    assert call("lab", "study", "papers", "--seeds", 3).code == 2
 
 
 @pytest.fixture(scope="module")
@@ -167,7 +167,7 @@ def report(studies, tmp_path, monkeypatch):
     def run_command(name, *options):
         module = f"gridpact.lab.studies.{name}.study"
         monkeypatch.setattr(f"{module}.run_study", lambda **_: studies[name])
-        result = call("study", name, "--out", tmp_path, *options)
+        result = call("lab", "study", name, "--out", tmp_path, *options)
         assert result.code == 0, result.err
         numbers = json.loads(next(tmp_path.glob("*.json")).read_bytes())
         return result, numbers, (tmp_path / "index.html").read_text("utf-8").count('id="plot-')

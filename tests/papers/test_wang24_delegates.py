@@ -121,7 +121,7 @@ def test_without_bans_the_ledgers_score_holds_malicious_nodes_back(
 
 
 def test_the_command_writes_a_page(tmp_path: Path) -> None:
-    arguments = ["study", "delegates", "--seeds", "2", "--out", str(tmp_path)]
+    arguments = ["lab", "study", "delegates", "--seeds", "2", "--out", str(tmp_path)]
     result = CliRunner().invoke(app, arguments)
     assert result.exit_code == 0, result.output
     assert "share of malicious delegates with plain DPoS" in result.output
@@ -129,5 +129,5 @@ def test_the_command_writes_a_page(tmp_path: Path) -> None:
     assert len(content["claims"]) == 6
     assert content["halves_fork"] == {"paper": False, "hardened": False}
     assert str(BANNED) in content["worst"]
-    refused = CliRunner().invoke(app, ["study", "delegates", "--day", "day.json"])
+    refused = CliRunner().invoke(app, ["lab", "study", "delegates", "--day", "day.json"])
     assert refused.exit_code != 0

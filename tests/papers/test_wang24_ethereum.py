@@ -181,7 +181,7 @@ def test_the_study_compares_and_counts(
     monkeypatch.setattr(study, "BOOKS_IN_PROCESS", 2)
     monkeypatch.setattr(study, "SIZES", (2, 12))
     monkeypatch.setattr(study, "measure_ledger", lambda: study.LedgerDay(10.0, 0.5))
-    done = command("study", "ethereum", "--out", tmp_path / "out", "--json")
+    done = command("lab", "study", "ethereum", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     assert {comparison["different"] for comparison in done.json["compared"]} == {0}
     assert {comparison["results"] for comparison in done.json["compared"]} == {20, 2, MEMBERS + 1}

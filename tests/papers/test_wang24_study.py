@@ -49,10 +49,10 @@ def test_the_study_reports_published_and_own_results(
 ) -> None:
     monkeypatch.setattr(study, "load_year", lambda: days)
     monkeypatch.setattr(study, "DAY_STRIDE", 1)
-    done = call("study", "auction", "--out", tmp_path / "out", "--json")
+    done = call("lab", "study", "auction", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     assert done.json["claims"][0]["theirs"] == "16.7\u00a0%"
     assert {claim["gap"] for claim in done.json["claims"][:3]} == {study.FITTED}
     assert len(done.json["buyer_gain"]) == days.load_wh.shape[1]
     assert "Daily gains, sorted" in (tmp_path / "out" / "index.html").read_text("utf-8")
-    assert call("study", "auction", "--seeds", 2).code == 2
+    assert call("lab", "study", "auction", "--seeds", 2).code == 2

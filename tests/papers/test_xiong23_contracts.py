@@ -82,7 +82,7 @@ def test_the_study_judges_the_papers_rules(tmp_path: Path, monkeypatch: pytest.M
         study, "simulate_season", lambda rules: simulate_season(rules, rounds=ROUNDS)
     )
     monkeypatch.setattr(study, "cheats", list)
-    done = call("study", "contracts", "--out", tmp_path / "out", "--json")
+    done = call("lab", "study", "contracts", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     claims = {claim["name"]: claim for claim in done.json["claims"]}
     assert claims["participants that pay penalties"]["ours"] == "17 and 29"
@@ -95,4 +95,4 @@ def test_the_study_judges_the_papers_rules(tmp_path: Path, monkeypatch: pytest.M
     errors = json.loads((tmp_path / "out" / "study.json").read_text())["limit_errors"]
     assert errors == {"ours": 0, "control": 5}
     assert "Generators on the last day" in (tmp_path / "out" / "index.html").read_text("utf-8")
-    assert call("study", "contracts", "--seeds", 2).code == 2
+    assert call("lab", "study", "contracts", "--seeds", 2).code == 2

@@ -56,7 +56,7 @@ class OnValidators(Twin):
     def send_close(self, month, attempts=4):
         compare_readings(self.folder)
         if check_agreed_prices(Office.open(self.folder)):
-            number = run("proposal", "new", self.folder, "--prices").split()[1]
+            number = run("validator", "proposal", "new", self.folder, "--prices").split()[1]
             approve_by_partners(self.folder, number)
         super().send_close(month, attempts)
 

@@ -164,9 +164,9 @@ def bill_september(folder: Path) -> None:
         run_office(folder, "close", "2024-09")
     write_statement(folder / "first-statement.csv", "10.10.2024;2024-0004;2,00")
     with at_time("2024-10-11 12:00"):
-        run_office(folder, "pay", "first-statement.csv")
-        run_office(folder, "pay", "--for", "E1=2024-0004")
-        run_office(folder, "pay")
+        run_office(folder, "bank import", "first-statement.csv")
+        run_office(folder, "bank assign", "E1=2024-0004")
+        run_office(folder, "bank sepa")
 
 
 def create_accounts(folder: Path) -> None:
@@ -194,7 +194,7 @@ def write_expected(
     """
     with tempfile.TemporaryDirectory() as scratch:
         copy = copy_private(folder, Path(scratch) / "copy")
-        audit = json.loads(run(copy, "audit", "sonnfeld/ledger", "--json"))
+        audit = json.loads(run(copy, "ledger", "audit", "sonnfeld/ledger", "--json"))
         issued = (copy / "sonnfeld/documents/2024-09/issued.json").read_text("utf-8")
         expected = {
             "check_code": re.findall(r'"check_code": "([^"]+)"', issued)[0],

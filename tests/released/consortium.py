@@ -82,7 +82,7 @@ def choose_free_ports(folder: Path) -> None:
 
 def read_states(folder: Path, home: str = OFFICE) -> dict[int, str]:
     """Return the state of each proposal, by number."""
-    listed = json.loads(run(folder, "proposal", "list", home, "--json"))
+    listed = json.loads(run(folder, "validator", "proposal", "list", home, "--json"))
     return {proposal["number"]: proposal["state"] for proposal in listed["proposals"]}
 
 
@@ -90,7 +90,7 @@ def vote(folder: Path, nodes: Processes, command: str, number: int, partner: str
     """Let two partners vote on the office's proposal, and wait until that has decided it."""
     for home in (SECOND, partner):
         nodes.wait_until(lambda home=home: number in read_states(folder, home))
-        run(folder, "proposal", command, home, number)
+        run(folder, "validator", "proposal", command, home, number)
     outcome = "enacted" if command == "approve" else "rejected"
     nodes.wait_until(lambda: read_states(folder)[number] == outcome)
 
@@ -173,7 +173,7 @@ def record(folder: Path) -> None:
             run(folder, "community", "import", home, "september.csv", *OWN_PLANT)
         nodes.wait_until(lambda: are_readings_confirmed(folder))
         run_office(folder, "close", "2024-09")
-        propose = ("proposal", "new", OFFICE)
+        propose = ("validator", "proposal", "new", OFFICE)
         run(folder, *propose, "--term", "network_fee=4", "--from", "2024-10-31")
         vote(folder, nodes, "approve", 1)
         run(folder, *propose, "--grant", "validator-3=operator")

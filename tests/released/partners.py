@@ -59,12 +59,12 @@ def record(folder: Path) -> None:
     with run_nodes(folder, "2024-10-04 12:05", OFFICE, SECOND, THIRD, FOURTH) as nodes:
         run_office(folder, "move")
         edit_settings(folder, "shared = 12", "shared = {2024-09-24 = 12, 2024-10-15 = 15}")
-        run(folder, "proposal", "new", OFFICE, "--prices")
+        run(folder, "validator", "proposal", "new", OFFICE, "--prices")
         vote(folder, nodes, "approve", PRICE_PROPOSAL)
         run_office(folder, "move", "--engine", "score-dpos")
         for home in (SECOND, THIRD):
             nodes.wait_until(lambda home=home: MOVE_PROPOSAL in read_states(folder, home))
-            run(folder, "proposal", "approve", home, MOVE_PROPOSAL)
+            run(folder, "validator", "proposal", "approve", home, MOVE_PROPOSAL)
         nodes.wait_until(lambda: read_states(folder)[MOVE_PROPOSAL] == "approved")
         run_office(folder, "move")
     write_readings(folder / "october.csv", date(2024, 10, 4), 28)

@@ -34,7 +34,7 @@ IN_RELEASE_FOLDER = {
     "ledgers": write.main,
     "names": names.record,
     "surface": surface.record,
-    "checker": lambda release: community.run(release, "checker", "checker.html"),
+    "checker": lambda release: community.run(release, "ledger", "checker", "checker.html"),
 }
 IN_OWN_FOLDER = {
     "community": community.record,

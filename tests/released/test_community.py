@@ -46,7 +46,7 @@ def folder(released, tmp_path, monkeypatch):
 def audit(folder, expected):
     """Replay the ledger, which must still contain the release's last block."""
     root = expected["record_hash"]
-    report = json.loads(run(folder, "audit", "sonnfeld/ledger", "--root", root, "--json"))
+    report = json.loads(run(folder, "ledger", "audit", "sonnfeld/ledger", "--root", root, "--json"))
     assert report["ok"]
     return report
 
@@ -71,8 +71,8 @@ def test_invoice_verifies_with_the_recorded_check_code(folder, expected):
 
 def test_payments_and_sepa_batches_are_not_repeated(folder, expected):
     assert read_open_items(folder) == expected["open_items"]
-    run_office(folder, "pay", "first-statement.csv")
-    run_office(folder, "pay")
+    run_office(folder, "bank import", "first-statement.csv")
+    run_office(folder, "bank sepa")
     assert read_open_items(folder) == expected["open_items"]
     assert len(list(folder.glob("sonnfeld/payments/*.xml"))) == 2
 
@@ -81,7 +81,7 @@ def test_bank_statement_settles_a_recorded_batch(released, folder, expected):
     (collection,) = released.glob("sonnfeld/payments/*-collection.xml")
     (batch_id,) = re.findall(r"<PmtInfId>(.+?)<", collection.read_text("utf-8"))
     write_statement(folder / "statement.csv", f"21.10.2024;{batch_id};8,93")
-    run_office(folder, "pay", "statement.csv")
+    run_office(folder, "bank import", "statement.csv")
     assert set(expected["open_items"]) - set(read_open_items(folder)) == {"2024-0001", "8.93"}
     audit(folder, expected)
 

@@ -44,7 +44,9 @@ def folder(released, tmp_path, monkeypatch):
 
 def audit(folder, expected, home="sonnfeld"):
     """Replay a folder's ledgers, which must still contain the release's last block."""
-    report = json.loads(run(folder, "audit", home, "--root", expected["record_hash"], "--json"))
+    report = json.loads(
+        run(folder, "ledger", "audit", home, "--root", expected["record_hash"], "--json")
+    )
     assert report["ok"]
     return report
 

@@ -117,7 +117,7 @@ def import_confirmed(
 
 
 def adopt(folder: Path, nodes: Processes, *change: object) -> None:
-    run(folder, "proposal", "new", OFFICE, *change)
+    run(folder, "validator", "proposal", "new", OFFICE, *change)
     vote(folder, nodes, "approve", max(read_states(folder)))
 
 

@@ -30,7 +30,7 @@ def found_sharing(parent):
     take(office, *(day_file(parent, day, ben=True) for day in DAYS))
     close(office, "2025-06", unlock(office.folder / KEY), date(2025, 7, 2))
     (parent / "bank.csv").write_text("Buchungsdatum;Text;Betrag\n10.07.2025;2025-0003;1,92\n")
-    run("community", "pay", office.folder, parent / "bank.csv")
+    run("community", "bank", "import", office.folder, parent / "bank.csv")
     entries = Office.open(office.folder).entries
     readings = entries[f"energy/m3/community/{DAYS[0]}"]
     return office.folder, [readings.salt, entries["secret/m3"].encoded]
@@ -87,4 +87,4 @@ def test_the_absent_catch_up_with_seats_and_erasure(tmp_path):
         processes.wait_until(lambda: consortium.read("coop", lambda v: v.value(party_key("m4"))))
     for home in homes.values():
         assert find_files(home, ben) == []
-        run("audit", home / LEDGER)
+        run("ledger", "audit", home / LEDGER)

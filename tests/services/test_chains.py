@@ -82,7 +82,7 @@ def test_communities_trade_a_day_and_are_traced_over_both_levels(tmp_path: Path)
     text = re.sub(r'(id = "home-(.)")', r'\1\nbus = "bus-4\2"', scenario.read_text())
     scenario.write_text(text)
     chains = ("--chains", 2, "--validators", 1)
-    done = call("devnet", *chains, "--trade", scenario, "--out", out, "--json")
+    done = call("validator", "devnet", *chains, "--trade", scenario, "--out", out, "--json")
     assert done.code == 0, done.err
     report = done.json
     assert report["trace"]["state"] == "done"
@@ -91,14 +91,14 @@ def test_communities_trade_a_day_and_are_traced_over_both_levels(tmp_path: Path)
     for name, traded_wh in report["traded_wh"].items():
         assert traded_wh > 0
         assert report["anchored"][name] == report["heights"][name] - 1, "the last proves it"
-        done = call("audit", out / name / "validator-1", "--anchored", master)
+        done = call("ledger", "audit", out / name / "validator-1", "--anchored", master)
         assert done.code == 0, done.err
         share = share_of(name, out / "trace", SEED)
         assert len(share.loads) > 1
         assert {bus.partition("/")[0] for bus, _ in share.loads} == {name}
     decided = report["heights"]["master"] - 1
-    assert call("prove", master, "--decision", decided, "-o", proof).code == 0
+    assert call("ledger", "prove", master, "--decision", decided, "-o", proof).code == 0
     record = call("verify", proof, "--validators", master, "--json").json["record"]
-    assert call("prove", master, "--state", report["trace"]["job"], "-o", proof).code == 0
+    assert call("ledger", "prove", master, "--state", report["trace"]["job"], "-o", proof).code == 0
     done = call("verify", proof, "--root", record)
     assert done.code == 0, done.err

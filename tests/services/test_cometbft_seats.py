@@ -109,10 +109,10 @@ class Consortium:
 
     def adopt(self, voters, *options):
         self.proposals += 1
-        run("proposal", "new", self.folder / voters[0], *options)
+        run("validator", "proposal", "new", self.folder / voters[0], *options)
         for name in voters[1:]:
             self.wait_for(name, lambda view: len(list_proposals(view)) == self.proposals)
-            run("proposal", "approve", self.folder / name, self.proposals)
+            run("validator", "proposal", "approve", self.folder / name, self.proposals)
 
     def wait_for(self, name, condition):
         self.processes.wait_until(lambda: read(self.folder / name, condition))

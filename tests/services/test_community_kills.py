@@ -53,7 +53,7 @@ from gridpact.node import audit_ledger
 
 KILLS = int(os.environ.get("GRIDPACT_KILLS", "10"))
 """Total number of kills across all commands."""
-COMMANDS = "members", "import", "close", "pay", "cancel"
+COMMANDS = "members", "import", "close", "bank import", "cancel"
 COMPARED_TYPES = (Account, Bill, CommunityDay, DayEnergy, DocumentCount, MemberDay)
 """Types of the state entries to compare; entries that count transactions are excluded."""
 PRELOADED = [
@@ -69,8 +69,9 @@ TABLE = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nSun GmbH;{SUN};Er
 
 def run(arguments: list[str]) -> None:
     """Run a command to completion, with the clock set to December."""
+    command, *rest = arguments
     with clock_at(BOOKED):
-        result = CliRunner().invoke(app, ["community", *arguments])
+        result = CliRunner().invoke(app, ["community", *command.split(), *rest])
     if result.exception is not None:
         raise result.exception
 
@@ -130,7 +131,7 @@ def stages(tmp_path_factory: pytest.TempPathFactory) -> list[tuple[Path, list[st
         ["members", str(base / "members.csv")],
         ["import", str(month)],
         ["close", "2026-11", "--date", str(TODAY)],
-        ["pay", str(paid)],
+        ["bank import", str(paid)],
         ["cancel", "2026-0001"],
     ):
         shutil.copytree(folder, base / name)

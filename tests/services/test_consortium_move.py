@@ -78,7 +78,7 @@ class Network:
         for name in (WITNESS, THIRD):
             # On CometBFT, a partner may store the proposal's block a moment after the office.
             self.wait_for(lambda view: number in [p.number for p in list_proposals(view)], name)
-            run("proposal", "approve", self.homes[name], number)
+            run("validator", "proposal", "approve", self.homes[name], number)
         self.wait_for(lambda view: len(view.value("proposals").proposals[-1].approvals) == 3)
 
     def change_engine(self, engine):
@@ -131,7 +131,7 @@ def network(tmp_path):
 def test_a_move_survives_a_lost_partner_and_erasure_reaches_both_ledgers(network, tmp_path):
     folder, processes = network.office, network.processes
     secrets = {m: Office.open(folder).entries[f"secret/{m}"].value.secret for m in ("m3", "m4")}
-    run("proposal", "new", folder, "--limit", 77)
+    run("validator", "proposal", "new", folder, "--limit", 77)
     network.approve(1)
     run("community", "import", folder, files.days_file(tmp_path / "december.csv", DECEMBER))
     files.join(Office.open(folder), TABLE.replace("31.01.2024", "30.01.2024"))
@@ -227,7 +227,7 @@ def test_a_withdrawn_move_changes_nothing_and_later_ones_change_the_engine(netwo
         assert "gridpact node" in call("community", "move", folder).err
     network.start(OFFICE)
     network.wait_for_peers(2)
-    run("proposal", "reject", folder, 1)
+    run("validator", "proposal", "reject", folder, 1)
     assert call("community", "move", folder).code == 2
     assert Office.open(folder).genesis == before.genesis
     network.start(FOURTH)

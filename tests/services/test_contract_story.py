@@ -29,7 +29,7 @@ def test_one_roof_supplies_three_buyers_in_a_browser(server: Server, browser: Br
     with serving(server.app) as served:
         files = run_story(server, served.address, open_browser)
 
-    assert call("checker", server.home / "check.html").code == 0
+    assert call("ledger", "checker", server.home / "check.html").code == 0
     checker = browser.new_page(locale="en-US", offline=True)
     checker.goto((server.home / "check.html").as_uri())
     for invoice, (path, code) in zip(INVOICES, files, strict=True):

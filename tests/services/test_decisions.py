@@ -25,14 +25,14 @@ def test_a_decision_is_verified_offline_and_a_forged_one_refused(tmp_path: Path)
     reader.mkdir()
     for name in ("node.json", "genesis.json"):
         (reader / name).write_bytes((network.homes["val-2"] / name).read_bytes())
-    done = call("prove", ledger, "--decision", height - 1, "-o", proof)
+    done = call("ledger", "prove", ledger, "--decision", height - 1, "-o", proof)
     assert done.code == 0, done.err
     done = call("verify", proof, "--validators", reader, "--json")
     assert done.code == 0, done.err
     assert done.json["height"] == height - 1
 
     bill = tmp_path / "clock.proof"
-    assert call("prove", ledger, "--state", "clock", "-o", bill).code == 0
+    assert call("ledger", "prove", ledger, "--state", "clock", "-o", bill).code == 0
     forged = json.loads(proof.read_text())
     forged["record"] = json.loads(bill.read_text())["record"]
     proof.write_text(json.dumps(forged))
@@ -50,8 +50,8 @@ def test_a_finished_run_leaves_bills_that_its_validators_signed(tmp_path: Path) 
     ledger = json.loads((out / "run.json").read_text())["ledger"]
     root, height = ledger["record_hash"], ledger["height"]
     decision, bill = tmp_path / "decision.proof", tmp_path / "bill.proof"
-    assert call("prove", out, "--decision", height, "-o", decision).code == 0
+    assert call("ledger", "prove", out, "--decision", height, "-o", decision).code == 0
     done = call("verify", decision, "--validators", out / "network" / "validator-2", "--json")
     assert done.json["record"] == root
-    assert call("prove", out, "--bill", "home-0", "-o", bill).code == 0
+    assert call("ledger", "prove", out, "--bill", "home-0", "-o", bill).code == 0
     assert call("verify", bill, "--root", root).code == 0

@@ -59,7 +59,7 @@ def test_each_attempt_is_rejected_raises_a_condition_or_stays_within_its_bound(t
         network.wait_for_phase(23, Phase.FINAL)
         use_the_final_day(network)
         network.require_conditions()
-    assert json.loads(run("audit", network.third / LEDGER, "--json"))["ok"]
+    assert json.loads(run("ledger", "audit", network.third / LEDGER, "--json"))["ok"]
 
 
 @pytest.mark.parametrize("market", ["sharing", "contracts"])
@@ -85,7 +85,7 @@ def test_the_same_holds_if_members_do_not_trade(tmp_path, market):
         use_the_memberships(network)
         trading.take_over_keys(network)
         network.require_conditions()
-    assert json.loads(run("audit", network.third / LEDGER, "--json"))["ok"]
+    assert json.loads(run("ledger", "audit", network.third / LEDGER, "--json"))["ok"]
 
 
 def prepare_the_day(network):

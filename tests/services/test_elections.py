@@ -101,7 +101,7 @@ def test_elected_delegates_take_turns_and_prove_their_decisions(tmp_path: Path) 
         (reader / name).write_bytes((trade.network.homes["val-3"] / name).read_bytes())
     for decided in (1, height - 1):
         ledger = trade.network.ledger(FOLLOWER)
-        done = call("prove", ledger, "--decision", decided, "-o", proof)
+        done = call("ledger", "prove", ledger, "--decision", decided, "-o", proof)
         assert done.code == 0, done.err
         done = call("verify", proof, "--validators", reader, "--json")
         assert done.code == 0, done.err

@@ -126,7 +126,7 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
     amount = f"{invoices['m3'].total_cents / 100:.2f}".replace(".", ",")
     payment = f"02.07.2026;{invoices['m3'].reference};+{amount};EUR"
     (tmp_path / "bank.csv").write_text(f"Buchungsdatum;Text;Betrag;Währung\n{payment}\n", "utf-8")
-    run("community", "pay", office, tmp_path / "bank.csv")
+    run("community", "bank", "import", office, tmp_path / "bank.csv")
 
     processes.kill("validator-4")
     for folder in nodes.values():
@@ -153,10 +153,10 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
     nodes["coop"], candidate = tmp_path / "coop", tmp_path / "coop.candidate"
     options = ["--name", "coop", "--engine", engine, "--port", find_port_pair()]
     run("community", "candidate", nodes["coop"], *options, "-o", candidate)
-    run("proposal", "new", office, "--admit", candidate)
+    run("validator", "proposal", "new", office, "--admit", candidate)
     for name in ("validator-2", "validator-4"):
         processes.wait_until(lambda name=name: count_proposals(nodes[name]))
-        run("proposal", "approve", nodes[name], 1)
+        run("validator", "proposal", "approve", nodes[name], 1)
     run("community", "join", nodes["coop"], "--genesis", office / LEDGER / "genesis.json")
     processes.start("coop", "node", nodes["coop"])
     processes.wait_until(lambda: "coop" in list_voters(office) and "coop" in list_confirmed(office))
@@ -168,10 +168,10 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
         assert [n for n in find_files(folder, bens_bills) if not n.startswith(INVOICES)] == []
         assert find_files(folder, ada)
         assert folder == office or find_files(folder, [BEN.lower().encode(), b"Moser"]) == []
-        report = json.loads(run("audit", folder / LEDGER, "--json"))
+        report = json.loads(run("ledger", "audit", folder / LEDGER, "--json"))
         assert report["ok"]
         proof = tmp_path / f"{folder.name}.proof"
-        run("prove", folder / LEDGER, "--state", f"bill/m1/{PERIOD}", "-o", proof)
+        run("ledger", "prove", folder / LEDGER, "--state", f"bill/m1/{PERIOD}", "-o", proof)
         assert "proof ok" in run("verify", proof, "--root", report["record_hash"])
     invoice = shutil.copy(office / "documents" / PERIOD / f"{invoices['m1'].number}.pdf", tmp_path)
     assert "proof ok" in run("verify", invoice, "--root", invoices["m1"].check_code)

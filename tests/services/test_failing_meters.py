@@ -357,4 +357,4 @@ def test_slots_settle_although_devices_fail_and_the_file_makes_every_bill_true(s
             points = read_value(office, key, MemberDay).points
             true_wh = map(home.compute_energy_wh, range(at(number), at(number + 1), HOUR_S))
             assert add_up((p.taken_wh, p.given_wh) for p in points) == add_up(true_wh)
-    assert json.loads(run("audit", office / LEDGER, "--json"))["ok"]
+    assert json.loads(run("ledger", "audit", office / LEDGER, "--json"))["ok"]

@@ -131,7 +131,7 @@ class Network:
     def approve(self, number):
         for name in (SECOND, PARTNER):
             self.catch_up(name)
-            run("proposal", "approve", self.homes[name], number)
+            run("validator", "proposal", "approve", self.homes[name], number)
         self.processes.wait_until(
             lambda: (
                 self.read(lambda v: len(v.value("proposals").proposals[-1].approvals), OFFICE) == 3
@@ -150,7 +150,9 @@ class Network:
 
     def remove(self, name):
         self.processes.stop(name)  # Its process would end with an error once it is removed.
-        made = json.loads(run("proposal", "new", self.office, "--remove", name, "--json"))
+        made = json.loads(
+            run("validator", "proposal", "new", self.office, "--remove", name, "--json")
+        )
         self.approve(made["proposals"][0]["number"])
         self.processes.wait_until(
             lambda: name not in self.read(lambda v: get_seats(v.genesis, v).list_active())

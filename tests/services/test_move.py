@@ -53,6 +53,6 @@ def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monke
     content = b"".join(path.read_bytes() for path in (*files, *tmp_path.glob("*.log"))).lower()
     assert numbers
     assert [number for number in numbers if number.encode() in content] == []
-    run(parent, "audit", folder, "--root", EXPECTED["check_code"])
-    report = json.loads(run(parent, "audit", partners[0], "--json"))
+    run(parent, "ledger", "audit", folder, "--root", EXPECTED["check_code"])
+    report = json.loads(run(parent, "ledger", "audit", partners[0], "--json"))
     assert report["predecessors"][0]["height"] is None

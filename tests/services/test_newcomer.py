@@ -42,12 +42,12 @@ def test_a_newcomer_follows_without_a_restart(tmp_path: Path, engine: str) -> No
             running = {name: network.pid(name) for name in network.homes}
             like = network.homes["val-1"]
             done = call(
-                *("join", home, "--like", like, "--name", "val-5"),
+                *("validator", "join", home, "--like", like, "--name", "val-5"),
                 *("--port", port, "-o", word),
             )
             assert done.code == 0, done.err
             for known in network.homes.values():
-                done = call("admit", known, word)
+                done = call("validator", "admit", known, word)
                 assert done.code == 0, done.err
             network.homes["val-5"] = home
             network.start("val-5")
@@ -73,13 +73,13 @@ def test_founders_make_their_own_keys(tmp_path: Path) -> None:
     for name, port in zip(names, free_ports("127.0.0.1", len(names)), strict=True):
         words[name] = tmp_path / f"{name}.json"
         done = call(
-            *("join", tmp_path / name, "--genesis", genesis, "--engine", "pbft"),
+            *("validator", "join", tmp_path / name, "--genesis", genesis, "--engine", "pbft"),
             *("--name", name, "--port", port, "-o", words[name]),
         )
         assert done.code == 0, done.err
     for name in names:
         for other in names:
-            done = call("admit", tmp_path / name, words[other])
+            done = call("validator", "admit", tmp_path / name, words[other])
             assert done.code == 0, done.err
     network = Devnet([tmp_path / name for name in names])
     height = asyncio.run(decide(network, *members.opening(SLOTS), members.orders(ORDERS)))

@@ -40,7 +40,13 @@ def call(installed: dict[str, str], *arguments: object) -> str:
 def test_a_market_clears_a_file(installed: dict[str, str], tmp_path: Path) -> None:
     (tmp_path / "orders.csv").write_text(ORDERS)
     call(
-        installed, "clear", "sellers-price", tmp_path / "orders.csv", "-o", tmp_path / "trades.csv"
+        installed,
+        "market",
+        "clear",
+        "sellers-price",
+        tmp_path / "orders.csv",
+        "-o",
+        tmp_path / "trades.csv",
     )
     assert ",400,200000," in (tmp_path / "trades.csv").read_text()  # twice what the seller asked
 
@@ -56,7 +62,7 @@ def test_a_day_with_market_quotes_and_protocol_of_others(
     options = ("--market", "sellers-price", "--engine", "patient-pbft", "--json")
     summary = json.loads(call(installed, "run", scenario, *options, "--out", tmp_path / "out"))
     assert summary["traded_wh"] > 0
-    assert "audit ok" in call(installed, "audit", tmp_path / "out" / "ledger")
+    assert "audit ok" in call(installed, "ledger", "audit", tmp_path / "out" / "ledger")
 
 
 def test_a_community_trades_in_a_market_of_others(installed, tmp_path):

@@ -52,7 +52,9 @@ def short_waits(monkeypatch):
 @search
 @pytest.mark.usefixtures("switch", "short_waits")
 def test_a_day_with_every_fault_and_a_lost_office_loses_nothing_and_bills_correctly(tmp_path):
-    result = call("rehearse", "--days", 1, "--members", 3, "--speed", 900, "-o", tmp_path, "--json")
+    result = call(
+        "lab", "rehearse", "--days", 1, "--members", 3, "--speed", 900, "-o", tmp_path, "--json"
+    )
     report = result.json
     assert (result.code, report["violations"]) == (0, [])
     assert sorted(record["fault"] for record in report["faults"]) == sorted(FAULTS)
@@ -73,7 +75,7 @@ def test_a_day_with_every_fault_and_a_lost_office_loses_nothing_and_bills_correc
 @pytest.mark.usefixtures("switch")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 def test_an_interrupted_rehearsal_leaves_no_process_behind(tmp_path, number):
-    command = [sys.executable, "-m", "gridpact", "rehearse"]
+    command = [sys.executable, "-m", "gridpact", "lab", "rehearse"]
     environment = os.environ | {"TMPDIR": str(tmp_path)}
     with subprocess.Popen(command, cwd=tmp_path, env=environment) as process:
         try:
@@ -87,6 +89,6 @@ def test_an_interrupted_rehearsal_leaves_no_process_behind(tmp_path, number):
 
 def test_a_system_without_namespaces_gets_a_clear_error(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
-    result = call("rehearse")
+    result = call("lab", "rehearse")
     assert result.code == 2
     assert "iproute2 and util-linux" in " ".join(result.err.split())

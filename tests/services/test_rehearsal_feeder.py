@@ -20,7 +20,7 @@ from gridpact.lab.faults.rehearsal.transcript import read_transcript
 
 @pytest.mark.skipif(not importlib.util.find_spec("pandapower"), reason="needs pandapower")
 def test_all_options_work_together_on_five_validators(tmp_path):
-    result = call("rehearse", "--script", "feeder", "-o", tmp_path, "--json")
+    result = call("lab", "rehearse", "--script", "feeder", "-o", tmp_path, "--json")
     report = result.json
     assert (result.code, report["violations"]) == (0, []), report
     assert [claim["holds"] for claim in report["claims"]] == [True] * 12

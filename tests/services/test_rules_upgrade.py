@@ -52,10 +52,10 @@ def wait_for_new_trades(processes, office):
 
 
 def adopt(processes, office, partners, number, *change):
-    run("proposal", "new", office, *change)
+    run("validator", "proposal", "new", office, *change)
     for home in partners:
         processes.wait_until(lambda home=home: wait_until_current(home / LEDGER))
-        output = run("proposal", "approve", home, number)
+        output = run("validator", "proposal", "approve", home, number)
     assert "enacted" in output
     processes.wait_until(lambda: wait_until_current(office / LEDGER))
 
@@ -98,7 +98,7 @@ def test_a_trading_network_upgrades_and_older_software_stops_until_it_follows(
     monkeypatch.setenv("PYTHONPATH", str(write_next_release(tmp_path / "next")), prepend=os.pathsep)
 
     def propose(*arguments):
-        line = [*command, "proposal", *map(str, arguments)]
+        line = [*command, "validator", "proposal", *map(str, arguments)]
         return subprocess.run(line, capture_output=True, text=True, check=True).stdout
 
     with closing(Processes(tmp_path)) as processes, (tmp_path / "old.log").open("w") as log:
@@ -109,9 +109,13 @@ def test_a_trading_network_upgrades_and_older_software_stops_until_it_follows(
             trade_upgrade_and_bill(processes, office, second, third)
             propose("new", office, "--grant", "office=auditor")
             assert f"{old.name} (gridpact " in propose("new", office, "--rules", NEXT)
-            processes.wait_until(lambda: f"proposal {UPGRADE}" in run("proposal", "list", second))
+            processes.wait_until(
+                lambda: f"proposal {UPGRADE}" in run("validator", "proposal", "list", second)
+            )
             propose("approve", second, UPGRADE)
-            processes.wait_until(lambda: "needs 1 more" in run("proposal", "list", third))
+            processes.wait_until(
+                lambda: "needs 1 more" in run("validator", "proposal", "list", third)
+            )
             assert "enacted" in propose("approve", third, UPGRADE)
             assert node.wait(HANG_S) == 1
         finally:

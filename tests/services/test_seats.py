@@ -88,14 +88,16 @@ class Consortium:
             )
 
     def decide(self, voters, *options):
-        made = run("proposal", "new", self.homes[voters[0]], *options, "--json")
+        made = run("validator", "proposal", "new", self.homes[voters[0]], *options, "--json")
         number = json.loads(made)["proposals"][0]["number"]
         for name in voters[1:]:
             home = self.homes[name]
             self.processes.wait_until(
-                lambda home=home: f"proposal {number} " in run("proposal", "list", home)
+                lambda home=home: (
+                    f"proposal {number} " in run("validator", "proposal", "list", home)
+                )
             )
-            run("proposal", "approve", home, number)
+            run("validator", "proposal", "approve", home, number)
         return number
 
 
@@ -123,7 +125,7 @@ def test_every_founder_is_replaced_while_the_market_runs(consortium, tmp_path):
     consortium.start("werk")
     processes.wait_until(lambda: read_report(homes["werk"] / SIGNER).is_rolled_back)
     processes.stop("werk")
-    run("signer", "allow", homes["werk"])
+    run("validator", "signer", "allow", homes["werk"])
     processes.start("werk")
     consortium.wait_for_progress("operator", "werk")
     assert not any(read_report(home / SIGNER).evidence for home in homes.values())
@@ -176,11 +178,13 @@ def test_every_founder_is_replaced_while_the_market_runs(consortium, tmp_path):
     consortium.wait_for_voters("coop", "operator-2", "farm")
     processes.kill("farm")
     number = consortium.decide(["coop", "operator-2"], "--remove", "farm")
-    run("proposal", "approve", office, number, "--key", homes["farm"] / "duty-key.json")
+    run(
+        "validator", "proposal", "approve", office, number, "--key", homes["farm"] / "duty-key.json"
+    )
     consortium.wait_for_voters("coop", "operator-2")
     consortium.wait_for_progress("coop", "operator-2")
     processes.close()
-    run("audit", homes["farm"] / LEDGER)
+    run("ledger", "audit", homes["farm"] / LEDGER)
 
 
 @cases(
@@ -231,17 +235,25 @@ def test_each_engine_replaces_all_partners_while_members_trade(consortium, tmp_p
         voters.append(new)
         consortium.wait_for_voters(*voters)
     processes.wait_until(lambda: count_trades() > trades)
-    run("signer", "rotate", homes["coop"], "-o", tmp_path / "rotation.json")
+    run("validator", "signer", "rotate", homes["coop"], "-o", tmp_path / "rotation.json")
     processes.kill("farm")  # every block now needs the last newcomer, and the new key
     assert "Dora" in admit(office, f"{table}Dora Lenz;AT{4:031};Verbrauch;;;\n")
     processes.close()
 
     for name in voters:
-        run("audit", homes[name] / LEDGER)
+        run("ledger", "audit", homes[name] / LEDGER)
     with read_ledger(homes["mill"] / LEDGER) as view:
         assert [view.store.record(record.height) for record in acknowledged] == acknowledged
         height = view.store.height() - 1
     run("verify", office / f"documents/2026-06/{invoice.number}.pdf", "--root", invoice.check_code)
     if "raft" not in engine:
-        run("prove", homes["mill"] / LEDGER, "--decision", height, "-o", tmp_path / "proof")
+        run(
+            "ledger",
+            "prove",
+            homes["mill"] / LEDGER,
+            "--decision",
+            height,
+            "-o",
+            tmp_path / "proof",
+        )
         run("verify", tmp_path / "proof", "--validators", homes["werk"])

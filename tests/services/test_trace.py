@@ -122,7 +122,7 @@ def test_replay_reproduces_a_network_run(tmp_path: Path) -> None:
     assert len(heights) == 1
     assert heights.pop() > KILL_AT
 
-    result = CliRunner().invoke(app, ["replay", str(tmp_path / "net"), "--json"])
+    result = CliRunner().invoke(app, ["lab", "replay", str(tmp_path / "net"), "--json"])
     assert result.exit_code == 0
     facts = json.loads(result.stdout)
     assert [trace["same"] for trace in facts["traces"]] == [True] * 4

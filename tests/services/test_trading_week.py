@@ -127,7 +127,7 @@ def audit_to_one_root(folders):
             tips.append((height, record_hash(view.store.record(height)).hex()))
     height, root = min(tips)
     for folder in folders:
-        report = json.loads(run("audit", folder / LEDGER, "--root", root, "--json"))
+        report = json.loads(run("ledger", "audit", folder / LEDGER, "--root", root, "--json"))
         assert (report["ok"], report["expected_height"]) == (True, height)
     return height, root
 

@@ -109,7 +109,7 @@ def test_a_replica_that_raises_is_detected(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_the_command_prints_the_report() -> None:
-    result = CliRunner().invoke(app, ["fuzz", "--frames", "--count", "300", "--json"])
+    result = CliRunner().invoke(app, ["lab", "fuzz", "--frames", "--count", "300", "--json"])
     assert result.exit_code == 0, result.output
     facts = json.loads(result.stdout)
     assert (facts["sent"], facts["violations"]) == (300, [])

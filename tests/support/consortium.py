@@ -22,7 +22,9 @@ def key_of(folder, number):
 def approve_by_partners(folder, number):
     """Give a proposal of the office's validator the two further approvals that enact it."""
     for partner in (2, 3):
-        out = run("proposal", "approve", folder, number, "--key", key_of(folder, partner))
+        out = run(
+            "validator", "proposal", "approve", folder, number, "--key", key_of(folder, partner)
+        )
     return out
 
 

@@ -52,7 +52,7 @@ def close_day(folder, *, in_time=True):
             (line["quantity_milli"] if line["unit"] == "kWh" else None, sign * line["net_cents"])
             for line in document["lines"]
         ]
-    assert "audit ok" in run("audit", folder / LEDGER)
+    assert "audit ok" in run("ledger", "audit", folder / LEDGER)
     return lines
 
 

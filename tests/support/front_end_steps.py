@@ -163,7 +163,7 @@ def mark_not_executed(user, reference, day):
     path = f"/office/payments/items/{reference}/not-executed"
     user.do(
         MarkNotExecuted(reference),
-        ["pay", "--not-executed", reference, "--json"],
+        ["bank not-executed", reference, "--json"],
         lambda pages: pages.submit(path, path),
         accept=["not_executed"],
     )
@@ -181,7 +181,9 @@ def run_month(user, period, mail_server):
     user.do(ContinueRun(period), command, lambda pages: pages.post(f"{path}/continue"))
     if Office.open(folder).is_rehearsal:  # Its run writes no files.
         user.do(
-            CreateBankFiles(), ["pay", "--json"], lambda pages: pages.post("/office/payments/files")
+            CreateBankFiles(),
+            ["bank sepa", "--json"],
+            lambda pages: pages.post("/office/payments/files"),
         )
     batch = batches_of(Office.open(folder))[-1]
     user.do(

@@ -78,9 +78,9 @@ class Partners:
 
     def adopt(self, *options):
         """Let the three partners adopt a proposal."""
-        number = run("proposal", "new", self.deputy, *options).split()[1]
+        number = run("validator", "proposal", "new", self.deputy, *options).split()[1]
         for name in ("validator-3", "validator-4"):
-            output = run("proposal", "approve", self.folders[name], number)
+            output = run("validator", "proposal", "approve", self.folders[name], number)
         assert "enacted" in output, output
 
     def name_deputy(self, folder):

@@ -96,9 +96,9 @@ class Witnessed:
 
     def adopt(self, *options):
         """Let the office propose something, and two partners approve it."""
-        number = run("proposal", "new", self.office, *options).split()[1]
+        number = run("validator", "proposal", "new", self.office, *options).split()[1]
         for name in (THIRD, "validator-4"):
-            output = run("proposal", "approve", self.folders[name], number)
+            output = run("validator", "proposal", "approve", self.folders[name], number)
         assert "enacted" in output, output
 
     def _list_checks(self, number):

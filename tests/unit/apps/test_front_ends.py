@@ -274,7 +274,7 @@ def collect_payments(user):
         )
         user.do(
             payments.BookPayments([path]),
-            ["pay", path, "--json"],
+            ["bank import", path, "--json"],
             lambda pages: pages.submit(
                 pages.upload(f"{PAYMENTS}/statements", path), f"{PAYMENTS}/statements/.*"
             ),
@@ -289,7 +289,7 @@ def collect_payments(user):
     label = book("0,50").label
     user.do(
         payments.UndoBookings([label]),
-        ["pay", "--undo", label, "--json"],
+        ["bank undo", label, "--json"],
         lambda pages: pages.post(f"{PAYMENTS}/entries/{label}/undo"),
     )
     user.do(
@@ -308,31 +308,31 @@ def collect_payments(user):
     )
     user.do(
         payments.WriteOff([reference]),
-        ["pay", "--write-off", reference, "--json"],
+        ["bank write-off", reference, "--json"],
         lambda pages: pages.submit(item, f"{item}/write-off"),
     )
     extra = book("5,00").label
     user.do(
         payments.BookPayments(paid={extra: reference}),
-        ["pay", "--for", f"{extra}={reference}", "--json"],
+        ["bank assign", f"{extra}={reference}", "--json"],
         lambda pages: pages.post(f"{PAYMENTS}/entries/{extra}/assign", target=reference),
     )
     user.do(
         payments.ConfirmRefunds([reference]),
-        ["pay", "--refund", reference, "--json"],
+        ["bank refund", reference, "--json"],
         lambda pages: pages.submit(item, f"{item}/refund"),
         accept=["paid_after_write_off"],
     )
     files = f"{PAYMENTS}/files"
     user.do(
         payments.CreateBankFiles(),
-        ["pay", "--json"],
+        ["bank sepa", "--json"],
         lambda pages: (pages.open(files), pages.post(files)),
     )
     name = batches_of(Office.open(folder))[-1].file
     user.do(
         payments.WithdrawBankFile(name),
-        ["pay", "--not-at-bank", name, "--json"],
+        ["bank withdraw", name, "--json"],
         lambda pages: pages.submit(*[f"{files}/{name}/lost"] * 2),
         accept=["file_maybe_sent"],
     )
@@ -391,7 +391,7 @@ def explain_return(user):
     page = f"{PAYMENTS}/entries/{label}"
     user.do(
         returns.EnterReturnReason(label, "MD06"),
-        ["pay", "--reason", f"{label}=MD06", "--json"],
+        ["bank return-reason", f"{label}=MD06", "--json"],
         lambda pages: pages.submit(page, f"{page}/reason", reason="MD06"),
     )
     assert DebitHistory(office, batches_of(office)).unclear[label].answer == "MD06"

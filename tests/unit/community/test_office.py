@@ -347,14 +347,16 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
     end_days(office, key, date(2027, 6, 1))
     with pytest.raises(InputError, match=r"owes €0.02[\s\S]*bank write-off"):
         forget(office, "Ada Moser", key)
-    pay = ["community", "pay", str(office.folder), "--write-off", "2026-0001"]
+    pay = ["community", "bank", "write-off", str(office.folder), "2026-0001"]
     said = [CliRunner().invoke(app, pay).output for _ in range(2)]
     assert said == [
         "E2  €0.02 on 2026-12-17: written off on 2026-0001 of Ada Moser\n",
         "Nothing is open to write off.\n",
     ]
     exported = office.folder / "m1.json"
-    CliRunner().invoke(app, ["export", "m1", str(office.folder / LEDGER), "-o", str(exported)])
+    CliRunner().invoke(
+        app, ["ledger", "export", "m1", str(office.folder / LEDGER), "-o", str(exported)]
+    )
     assert '"written off, phase ' in exported.read_text()
     office.read()
     assert forget(office, "Ada Moser", key).documents
@@ -422,11 +424,6 @@ def test_tariffs_fees_mandates_and_taxes_reach_documents_and_the_bank(office: Of
         ),
     ]
     assert audit_ledger(office.folder / LEDGER).ok
-
-
-def pay(office: Office, *more: str) -> str:
-    said = CliRunner().invoke(app, ["community", "pay", str(office.folder), *more])
-    return f"{said.output}{said.exception or ''}"
 
 
 def collecting(office: Office, table: str) -> Office:

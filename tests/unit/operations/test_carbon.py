@@ -79,7 +79,7 @@ def test_day_with_late_readings_gets_carbon_and_certificates(tmp_path, market):
     assert read_issued(folder, 2) == (8_000, 0)
     assert read_statement(folder, "m1", 2).load_wh == 24_000
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
-    run("audit", folder / LEDGER)
+    run("ledger", "audit", folder / LEDGER)
     # Nor is it certified once the day has ended, and its record of estimates is gone.
     office, second = Office.open(folder), str(day(2))
     tasks = [Task(Kind.BILL_DAY, BillDay(MARKET, second, "2026-11", 0), None, "billing")]

@@ -231,7 +231,7 @@ def test_gas_has_no_certificates_and_is_in_the_uncovered_consumption(tmp_path):
     assert not operate(folder, at(2, 5))
     check_certificates()
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
-    run("audit", folder / LEDGER)
+    run("ledger", "audit", folder / LEDGER)
 
 
 def test_an_allocation_with_outdated_factors_is_done_again(village, tmp_path, monkeypatch):

@@ -69,7 +69,7 @@ def test_paths_are_recorded_for_each_slot_with_trades(sunny):
     starts = [locate_hour(FIRST, hour).start for hour in range(24)]
     traded = [s for s in starts if view.get(slot_key(MARKET, s), SlotState).trades]
     assert traded == [s for s in starts if view.value(paths_key(MARKET, s))] != []
-    run("audit", sunny)
+    run("ledger", "audit", sunny)
 
 
 def test_a_member_sees_its_limits_and_the_energy_that_was_not_shared(sunny):
@@ -173,4 +173,4 @@ def test_limits_go_on_after_a_move_and_after_a_limited_member_is_erased(tmp_path
     run("community", "move", folder, "--market", "uniform")
     run("community", "advance", folder, f"{last + DAY}T13:00")
     assert read_limit_wh(folder, "m7", locate_hour(last + 2 * DAY, 12)) > 1.2 * before_wh
-    run("audit", folder)
+    run("ledger", "audit", folder)

@@ -148,7 +148,7 @@ def test_late_readings_lead_to_the_state_of_punctual_ones(tmp_path, market, seed
     assert any(key.startswith("credit/") for key in late)
     assert summarize(late) == summarize(punctual)
     assert bool(list_shortfalls(late)) == (market in PENALTY_MARKETS)
-    run("audit", copy / LEDGER)
+    run("ledger", "audit", copy / LEDGER)
 
 
 @cases("market", ["bilateral"], ["microgrid"])

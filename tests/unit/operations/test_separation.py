@@ -31,7 +31,7 @@ def list_warnings(folder):
     return [
         any(finding.check == "single-key" for finding in diagnose(folder)["keys"]),
         "--rules 7" in run("community", "status", folder),
-        "--rules 7" in run("proposal", "list", folder),
+        "--rules 7" in run("validator", "proposal", "list", folder),
         'id="single-key"' in page,
     ]
 
@@ -41,8 +41,8 @@ def test_the_upgrade_cancels_a_deferred_payout_and_the_market_goes_on(tmp_path):
     assert advance(folder, at(2)) == []
     assert list_warnings(folder) == [True] * 4
     assert sign_as(folder, STANDBY, PAYOUT, BARRIER, PAYOUT) == [Verdict.ACCEPTED] * 3
-    run("proposal", "new", folder, "--rules", 7)
-    run("proposal", "approve", folder, 1, "--key", folder / f"{STANDBY}.json")
+    run("validator", "proposal", "new", folder, "--rules", 7)
+    run("validator", "proposal", "approve", folder, 1, "--key", folder / f"{STANDBY}.json")
     assert sign_as(folder, STANDBY, BARRIER) == [Verdict.ACCEPTED]
     assert read_value(folder, account_key("m1"), Account).available_nano == -(10**9)
     assert list_warnings(folder) == [False] * 4
@@ -52,7 +52,7 @@ def test_the_upgrade_cancels_a_deferred_payout_and_the_market_goes_on(tmp_path):
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
     for party in ("operator", STANDBY):
         assert sign_as(folder, party, PAYOUT) == [Verdict.DUTY_KEY_FORBIDDEN]
-    run("audit", folder / LEDGER)
+    run("ledger", "audit", folder / LEDGER)
 
 
 def test_a_single_validator_gets_no_warning(tmp_path, monkeypatch):

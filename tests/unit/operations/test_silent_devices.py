@@ -155,7 +155,7 @@ def test_a_file_replaces_only_the_estimates_that_remain_at_the_deadline(
     assert read_phase(folder, at(1)) == Phase.FINAL
     assert read_imports(folder) == [(100, 1), (200, 0), (300, 1)] + [(1_000, 0)] * 21
     assert count_learned_slots(folder) == 24
-    run("audit", folder / LEDGER)
+    run("ledger", "audit", folder / LEDGER)
 
 
 def test_an_overridden_device_loses_to_the_file_also_with_a_later_reading(folder, device):

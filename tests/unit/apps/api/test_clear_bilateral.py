@@ -28,7 +28,7 @@ def settle(contracts=CONTRACTS, readings=METERS, **options):
 
 def run_command(contracts, readings, **options):
     flags = [f"--{name.replace('_', '-')}={value}" for name, value in (TARIFF | options).items()]
-    done = call("clear", "bilateral", contracts, "--readings", readings, "--json", *flags)
+    done = call("market", "clear", "bilateral", contracts, "--readings", readings, "--json", *flags)
     assert done.code == 0, done.err
     return done.json
 

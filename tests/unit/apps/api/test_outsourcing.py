@@ -59,7 +59,7 @@ def test_the_function_agrees_with_the_command(
 ) -> None:
     job = outsource(FOUR_NODES, {"G2": "coal"}, **arguments)
     common = ("--factor", "G2=coal", "--out", tmp_path / "job", "--json")
-    report = call("outsource", FOUR_NODES, *options.split(), *common).json
+    report = call("market", "outsource", FOUR_NODES, *options.split(), *common).json
     assert list(job) == ["runs", "accounts", "loads"]
     assert job["runs"].to_dicts() == [
         {key: run[key] for key in ("run", "provider", "right", "stands")} for run in report["runs"]

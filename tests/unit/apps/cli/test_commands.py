@@ -16,17 +16,41 @@ from gridpact.core.registry import order_books
 COMMANDS = [
     ("run",),
     ("validate",),
-    *(("clear", market) for market in order_books()),
-    ("clear", "sharing"),
-    ("audit",),
-    ("prove",),
+    *(("market", "clear", market) for market in order_books()),
+    ("market", "clear", "sharing"),
+    (
+        "ledger",
+        "audit",
+    ),
+    (
+        "ledger",
+        "prove",
+    ),
     ("verify",),
-    ("allowances",),
-    ("bench",),
-    ("trace",),
-    ("fuzz",),
-    ("kill",),
-    ("rehearse",),
+    (
+        "ledger",
+        "allowances",
+    ),
+    (
+        "lab",
+        "bench",
+    ),
+    (
+        "market",
+        "trace",
+    ),
+    (
+        "lab",
+        "fuzz",
+    ),
+    (
+        "lab",
+        "crash-test",
+    ),
+    (
+        "lab",
+        "rehearse",
+    ),
 ]
 
 
@@ -45,7 +69,21 @@ def test_help_lists_study_community_and_hosting_in_this_order() -> None:
     assert shown.index("│ run ") < shown.index("│ community ") < shown.index("│ node ")
 
 
-@pytest.mark.parametrize("command", [(), ("fuzz",), ("compare", "markets"), ("signer",)])
+@pytest.mark.parametrize(
+    "command",
+    [
+        (),
+        (
+            "lab",
+            "fuzz",
+        ),
+        ("compare", "markets"),
+        (
+            "validator",
+            "signer",
+        ),
+    ],
+)
 def test_switches_do_not_look_as_if_they_took_a_value(command: tuple[str, ...]) -> None:
     assert "bool" not in call(*command, "--help").out
 
@@ -57,7 +95,7 @@ def test_the_market_of_a_run_has_no_default_beside_the_scenarios_own() -> None:
 
 
 def test_an_unknown_bench_names_those_there_are() -> None:
-    done = call("bench", "speed")
+    done = call("lab", "bench", "speed")
     assert done.code == 2
     for name in ("clearing", "ledger", "day"):
         assert name in done.err
@@ -80,7 +118,7 @@ def test_clear_auction_by_hand(tmp_path: Path) -> None:
         "b2,dan,2024-06-01T12:00:00Z,bid,540000,500\n"
     )
     trades = tmp_path / "trades.csv"
-    done = call("clear", "auction", orders, "-o", trades, "--json")
+    done = call("market", "clear", "auction", orders, "-o", trades, "--json")
     assert done.code == 0
     (slot,) = done.json["slots"]
     assert (slot["trades"], slot["traded_wh"], slot["remaining_offer_wh"]) == (2, 1500, 500)
@@ -105,7 +143,7 @@ def test_clear_in_every_market(tmp_path: Path) -> None:
     )
     paid = {}
     for market in order_books():
-        done = call("clear", market, orders, "--tie", "time", "--json")
+        done = call("market", "clear", market, orders, "--tie", "time", "--json")
         assert (done.code, done.json["market"]) == (0, market)
         (slot,) = done.json["slots"]
         assert (slot["traded_wh"], slot["remaining_offer_wh"]) == (1000, 1000)
@@ -128,7 +166,7 @@ def test_clear_prints_kwh_and_currency(tmp_path: Path) -> None:
         "b1,cyd,7,bid,600000,1000\n"
         "b2,cyd,8,bid,600000,1000\n"
     )
-    _, first, second, *_ = call("clear", "auction", orders).out.splitlines()
+    _, first, second, *_ = call("market", "clear", "auction", orders).out.splitlines()
     assert first.split() == ["7", "1", "1", "1", "1.000", "0.55", "0.55", "0.000", "0.500"]
     assert second.split() == ["8", "1", "0", "0", "0.000", "n/a", "0.00", "1.000", "0.000"]
 
@@ -141,7 +179,7 @@ def test_the_auction_prints_the_trades_of_each_stage(tmp_path: Path) -> None:
         "b1,cyd,7,bid,0.3,0.3,3\nb2,dan,7,bid,0.05,0.3,1\n"
     )
     trades = tmp_path / "new" / "trades.csv"
-    _, first, second = call("clear", "auction", orders, "-o", trades).out.split("\n\n")
+    _, first, second = call("market", "clear", "auction", orders, "-o", trades).out.split("\n\n")
     assert first.splitlines()[2].split() == ["7", "ann", "cyd", "3.000", "0.20"]
     assert second.splitlines()[2].split() == ["7", "bob", "dan", "1.000", "0.20"]
     assert trades.is_file()
@@ -153,7 +191,7 @@ def test_the_mean_price_of_a_slot_times_its_energy_is_what_is_paid(tmp_path: Pat
         "order_id,participant,slot,side,price,energy_kwh\n"
         "s1,ann,7,offer,0.1,9\ns2,bob,7,offer,0.2,1\nb1,cyd,7,bid,0.3,10\n"
     )
-    done = call("clear", "listing", orders)
+    done = call("market", "clear", "listing", orders)
     assert done.out.splitlines()[1].split()[4:7] == ["10.000", "0.11", "1.10"]
     assert not done.err
 
@@ -175,7 +213,7 @@ def test_prices_that_may_be_cents_are_told_and_clear(
     orders = tmp_path / "orders.csv"
     rows = f"s1,ann,7,offer,{price},1\nb1,cyd,7,bid,{price},1\n"
     orders.write_text(f"order_id,participant,slot,side,{column},energy_kwh\n{rows}")
-    done = call("clear", market, orders, "--json")
+    done = call("market", "clear", market, orders, "--json")
     assert (done.code, done.json["slots"][0]["traded_wh"]) == (0, 1000)
     assert told in done.err
     assert bool(told) == ("Did you mean cents?" in done.err)
@@ -188,10 +226,10 @@ def test_clear_auction_lists_all_problems_and_writes_nothing(tmp_path: Path) -> 
         "s1,ann,1,offer,-5,1000\n"
         "s1,bob,1,sell,520000,0\n"
     )
-    done = call("clear", "auction", orders, "-o", tmp_path / "trades.csv")
+    done = call("market", "clear", "auction", orders, "-o", tmp_path / "trades.csv")
     assert done.code == 2
     for place in ("orders.csv:2", "orders.csv:3"):
         assert place in done.err
     assert not (tmp_path / "trades.csv").exists()
-    assert call("clear", "auction", orders, "--tie", "luck").code == 2
-    assert call("clear", "auction", tmp_path / "absent.csv").code == 2
+    assert call("market", "clear", "auction", orders, "--tie", "luck").code == 2
+    assert call("market", "clear", "auction", tmp_path / "absent.csv").code == 2

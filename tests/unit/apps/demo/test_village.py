@@ -226,4 +226,4 @@ def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
         if (period, member) == ("2026-06", SELLER) and line.what == "Energy sold, from your orders"
     ]
     assert [line.quantity_milli for line in traded] == [sold_wh]
-    run("audit", folder)
+    run("ledger", "audit", folder)

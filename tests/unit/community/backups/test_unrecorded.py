@@ -708,14 +708,14 @@ def test_the_approval_of_a_reversal_outlasts_the_booking_of_payments(folder, bui
     forge_document(folder, "m1", "2026-05", -MILLION)
     before = read_balances(folder)
     steal(folder, (Kind.DEPOSIT, Deposit("m3", 0), MoneyPayload(MILLION, "gift")))
-    run("proposal", "new", folder, "--rules", 7)
+    run("validator", "proposal", "new", folder, "--rules", 7)
     for number in (2, 3):
-        run("proposal", "approve", folder, 1, "--key", key_of(built, number))
+        run("validator", "proposal", "approve", folder, 1, "--key", key_of(built, number))
     with pytest.raises(InputError) as error:
         do(folder, ReverseEntries(["all"]), accept=["entry_reversed"])
     assert list_codes(error) == {"approval_waiting"}
-    run("approval", "approve", folder, "m3-1", "--key", key_of(built, 2))
-    run("approval", "book", folder)  # as a running server does after each approval
+    run("validator", "approval", "approve", folder, "m3-1", "--key", key_of(built, 2))
+    run("validator", "approval", "book", folder)  # as a running server does after each approval
     do(folder, ReverseEntries(["m3:bookings"]), accept=["entry_reversed"])
     assert (list_ids(folder), read_balances(folder)) == ([], [before[0] + MILLION, *before[1:]])
 

@@ -57,7 +57,7 @@ class Community:
     def import_statement(self, *rows):
         path = self.folder.parent / "statement.csv"
         path.write_text("\n".join(["Buchungsdatum;Text;Betrag", *rows]) + "\n", "utf-8")
-        self.run("pay", path)
+        self.run("bank import", path)
 
     def edit_settings(self, old, new):
         path = self.folder / "community.toml"

@@ -63,7 +63,7 @@ def enter_others(community, year, rate, reduced_rate):
     for text in ("Advice", "Software", "Undone"):
         community.run("entry categorize", vouchers[text], text, "--vat", rate)
     community.run("entry categorize", vouchers["Tax office"], "Tax", "--neutral")
-    community.run("pay", "--undo", vouchers["Undone"])
+    community.run("bank undo", vouchers["Undone"])
     for amount in ("12.50", "3"):
         day = ("--date", f"{year}-12-16")
         community.run("entry add", "Post", "--cost", amount, "--vat", reduced_rate, *day)

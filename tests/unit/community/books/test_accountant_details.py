@@ -67,7 +67,7 @@ def test_the_bank_opens_with_the_balance_of_its_first_statement(empty):
     path = empty.folder.parent / "statement.csv"
     rows = "02.12.2024;Spende;5,00;505,00", "03.12.2024;Post;-20,00;485,00"
     path.write_text("\n".join(["Buchungsdatum;Text;Betrag;Saldo", *rows]), "utf-8")
-    empty.run("pay", path)
+    empty.run("bank import", path)
     for program, bank, carry_forward in (("datev", "1200", "9000"), ("bmd", "2800", "9800")):
         balances = export(empty, program).balances
         assert (balances[bank], balances[carry_forward]) == (48500, -50000)

@@ -44,7 +44,7 @@ def test_a_bank_entry_is_in_suspense_until_it_has_a_category(community):
     community.run("entry categorize", "E6", "Software", "--vat", "20")
     assert summarize(community) == ({"Grants": 60000, "Software": -50000}, 10000, -10000)
     assert "incomplete" not in community.run("books", 2025)
-    community.run("pay", "--undo", "E6")
+    community.run("bank undo", "E6")
     assert summarize(community) == ({"Grants": 60000}, 60000, 0)
     assert community.json("books", 2025)["suspense_cents"] == -60000
     entry = community.json("entry list")["entries"][-1]

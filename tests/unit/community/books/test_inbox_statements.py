@@ -102,7 +102,9 @@ def test_the_next_pass_completes_an_interrupted_booking(community, monkeypatch, 
     assert list_new_entries(community) == [(21547, "booked")]
     assert (community.folder / "inbox/statements/a").exists()
     written = Office.open(community.folder).entries
-    community.run("pay", community.folder / "inbox/statements/a")  # It finds nothing to add.
+    community.run(
+        "bank import", community.folder / "inbox/statements/a"
+    )  # It finds nothing to add.
     assert Office.open(community.folder).entries == written
 
 
@@ -116,7 +118,7 @@ def test_a_statement_after_a_gap_follows_the_missing_one(community):
 
 def test_a_gap_that_a_person_has_accepted_holds_no_later_statement(community):
     process(community, a=PAYMENT, b=build_statement(21, 30000))
-    community.run("pay", community.folder / "inbox/b")
+    community.run("bank import", community.folder / "inbox/b")
     report = process(community, c=build_statement(28, 30100, 200))
     assert (report["repeated"], report["held"], len(report["statements"])) == (["b"], [], 1)
 
@@ -238,10 +240,12 @@ def test_a_table_is_booked_unattended_once_its_columns_are_mapped(community, tmp
     other.write_bytes(first.replace(b"Zqa", b"Zqx"))
     columns = "--column", "3=debit", "--column", "zqd (eur)=credit"
     assert (
-        community.call("pay", path).code == community.call("pay", path, other, *columns).code != 0
+        community.call("bank import", path).code
+        == community.call("bank import", path, other, *columns).code
+        != 0
     )
     assert list_new_entries(community) == []
-    community.run("pay", path, *columns)
+    community.run("bank import", path, *columns)
     assert not process(community, b=f"{header}20.01.2025;Miete;9,00;\n".encode())["held"]
     assert [cents for cents, _ in list_new_entries(community)] == [21547, -200, -900]
 

@@ -65,7 +65,7 @@ def test_a_direct_debit_is_not_reminded_before_or_after_it_is_sent(empty):
     table = [f"{header};Mandatsdatum", f"{ada};01.11.2024", *(f"{row};" for row in others)]
     build(empty, members="\n".join(table))
     assert remind(empty, "--dry-run")[1] == {"2024-0001": "direct_debit"}
-    empty.run("pay")
+    empty.run("bank sepa")
     assert remind(empty) == ({"2024-0002": (1, 811), "2024-0003": (1, 120)}, {})
 
 

@@ -61,7 +61,7 @@ def test_account_statements_carry_the_balance_into_the_new_year(community):
 
 
 def test_an_undone_booking_leaves_no_line(community):
-    community.run("pay", "--undo", "E2")
+    community.run("bank undo", "E2")
     report = community.json("account", "m3", 2024)
     assert rows_of(report, "lines", "kind") == [("invoice",), ("credit_note",), ("payout",)]
     assert report["closing_cents"] == community.json("books", 2024)["suspense_cents"] == 120
@@ -70,8 +70,8 @@ def test_an_undone_booking_leaves_no_line(community):
 def test_a_written_off_rest_is_a_cost(community):
     reference = community.invoices()["2025-0006"]["reference"]
     community.import_statement(f"20.01.2025;{reference};+215,00")
-    community.run("pay", "--for", "E5=2025-0006")
-    community.run("pay", "--write-off", "2025-0006")
+    community.run("bank assign", "E5=2025-0006")
+    community.run("bank write-off", "2025-0006")
     assert community.invoices()["2025-0006"]["state"] == "written_off"
     assert community.json("books", 2025)["result_cents"] == 4764 - 39  # 0.08 are VAT
     assert rows_of(community.json("account", "m2", 2025), "lines", "kind", "cents")[-2:] == [
@@ -105,8 +105,8 @@ def test_invoice_list_has_each_payment_state(community):
         ("2025-0009", 0, "cancelled"),
         ("2025-0010", 811, "overdue"),
     ]
-    community.run("pay", "--refund", "2025-0008")  # Sun's fee is overdue
-    community.run("pay", "--accept", "unusual_total")
+    community.run("bank refund", "2025-0008")  # Sun's fee is overdue
+    community.run("bank sepa", "--accept", "unusual_total")
     assert community.invoices()["2025-0008"]["state"] == "under_way"
 
 

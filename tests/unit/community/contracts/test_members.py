@@ -124,7 +124,7 @@ def test_after_an_erasure_the_audit_passes_and_the_invoice_verifies(tmp_path, er
     assert list_contracts(office) == []
     for path in filter(Path.is_file, (folder / LEDGER).rglob("*")):
         assert POINTS[erased].lower().encode() not in path.read_bytes()
-    assert call("audit", folder / LEDGER).code == 0
+    assert call("ledger", "audit", folder / LEDGER).code == 0
     code = issued_documents(office)[0].document.check_code
     assert call("verify", invoice, "--root", code).code == 0
     export = export_member(office, person(office, other))

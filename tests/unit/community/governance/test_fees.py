@@ -54,7 +54,7 @@ def test_the_first_fees_need_no_vote_and_their_correction_does(tmp_path):
     folder = prepare(tmp_path, 2)
     assert preview(folder) == ({2_000_000}, {"fees_declared": "note"})
     run("community", "close", folder, PERIOD)
-    listed = json.loads(run("proposal", "list", folder, "--json"))
+    listed = json.loads(run("validator", "proposal", "list", folder, "--json"))
     assert listed["proposals"] == []
     assert listed["policy"]["fees"] == {"fee_per_month": 2, "others": {}}
 
@@ -64,20 +64,20 @@ def test_the_first_fees_need_no_vote_and_their_correction_does(tmp_path):
     ]
     assert list_stops(CorrectPeriod(PERIOD, ["fees"]), folder) == ["fees_not_agreed"]
     assert "proposal new" in run("community", "status", folder)
-    run("proposal", "new", folder, "--fees")
-    assert "has the same changes" in call("proposal", "new", folder, "--fees").err
+    run("validator", "proposal", "new", folder, "--fees")
+    assert "has the same changes" in call("validator", "proposal", "new", folder, "--fees").err
     assert list_stops(CorrectPeriod(PERIOD, ["fees"]), folder) == ["fees_not_agreed"]
     approve_by_partners(folder, 1)
     run("community", "correct", folder, PERIOD, "fees")
     assert [row.net_cents for row in list_waiting_rows(Office.open(folder))].count(300) == 3
-    assert "audit ok" in run("audit", folder / "ledger")
+    assert "audit ok" in run("ledger", "audit", folder / "ledger")
 
 
 def test_an_edit_is_billed_only_once_its_proposal_is_enacted(tmp_path):
     folder = prepare(tmp_path, 251)  # This is too high to be recorded without a vote.
     assert list_stops(ClosePeriod(PERIOD), folder) == ["fees_not_recorded"]
     configure(folder, {MONTHLY: 2})
-    run("proposal", "new", folder, "--fees")
+    run("validator", "proposal", "new", folder, "--fees")
     assert list_stops(ClosePeriod(PERIOD), folder) == ["fees_not_recorded"]
     approve_by_partners(folder, 1)
     assert preview(folder) == ({2_000_000}, {})
@@ -119,11 +119,13 @@ def test_a_yearly_fee_for_producers_waits_for_rules_8(tmp_path, monkeypatch):
     dues = {"text": "Dues", "per": "member-year", "amount": {DAY: 240}, "role": "producer"}
     configure(folder, {("fees", "dues", key): value for key, value in dues.items()})
     assert list_stops(ClosePeriod(PERIOD), folder) == ["fees_not_recorded"]
-    assert "--rules 8" in call("proposal", "new", folder, "--fees").err
-    run("proposal", "new", folder, "--rules", 8)
+    assert "--rules 8" in call("validator", "proposal", "new", folder, "--fees").err
+    run("validator", "proposal", "new", folder, "--rules", 8)
     approve_by_partners(folder, 1)
     configure(folder, {("fees", "dues", "amount"): {DAY: 300}})  # This is above the limit.
-    assert "only for producers" in " ".join(run("proposal", "new", folder, "--fees").split())
+    assert "only for producers" in " ".join(
+        run("validator", "proposal", "new", folder, "--fees").split()
+    )
     approve_by_partners(folder, 2)
     configure(folder, {("fees", "dues", "role"): None})
     assert preview(folder) == ({300_000_000}, {"fees_not_agreed": "confirm"})
@@ -136,16 +138,16 @@ def test_a_network_from_rules_6_records_its_fees_by_proposal(tmp_path, monkeypat
     monkeypatch.setattr("gridpact.community.actions.founding.RULES_VERSION", 6)
     folder = prepare(tmp_path, 2)
     assert preview(folder) == ({2_000_000}, {})
-    assert "first propose --rules 7" in call("proposal", "new", folder, "--fees").err
-    run("proposal", "new", folder, "--rules", 7)
+    assert "first propose --rules 7" in call("validator", "proposal", "new", folder, "--fees").err
+    run("validator", "proposal", "new", folder, "--rules", 7)
     approve_by_partners(folder, 1)
     assert "--fees" in run("community", "status", folder)
     assert list_stops(ClosePeriod(PERIOD), folder) == ["fees_not_recorded"]
-    run("proposal", "new", folder, "--fees")
+    run("validator", "proposal", "new", folder, "--fees")
     approve_by_partners(folder, 2)
     assert preview(folder) == ({2_000_000}, {})
     home = key_of(folder, 2).parent
-    assert call("proposal", "new", home, "--fees").code == 2
+    assert call("validator", "proposal", "new", home, "--fees").code == 2
 
 
 def test_fees_return_from_the_ledger_as_they_were_configured(tmp_path):

@@ -27,7 +27,7 @@ def folder(tmp_path):
 
 
 def list_proposals(folder):
-    return json.loads(run("proposal", "list", folder, "--json"))
+    return json.loads(run("validator", "proposal", "list", folder, "--json"))
 
 
 def read_witness(folder):
@@ -89,12 +89,14 @@ def test_other_validators_of_an_unfinished_move_keep_its_witness(tmp_path):
 
 
 def test_proposals_name_and_remove_the_witness(folder):
-    assert "pseudonyms" in run("proposal", "new", folder, "--witness", "validator-4")
-    assert "proposal 1" in call("proposal", "new", folder, "--witness", "validator-4").err
+    assert "pseudonyms" in run("validator", "proposal", "new", folder, "--witness", "validator-4")
+    assert (
+        "proposal 1" in call("validator", "proposal", "new", folder, "--witness", "validator-4").err
+    )
     assert list_proposals(folder)["policy"]["witness"] is None
     approve_by_partners(folder, 1)
     assert list_proposals(folder)["policy"]["witness"] == "validator-4"
-    run("proposal", "new", folder, "--no-witness")
+    run("validator", "proposal", "new", folder, "--no-witness")
     approve_by_partners(folder, 2)
     assert not read_witness(folder)
 
@@ -108,18 +110,18 @@ def test_wrong_options_propose_nothing(folder):
         ("--witness validator-2", "--grant", "validator-2=witness"),
         ("--no-witness", "--revoke", "validator-2=witness"),
     ]:
-        outcome = call("proposal", "new", folder, *options)
+        outcome = call("validator", "proposal", "new", folder, *options)
         assert (outcome.code, hint in outcome.err) == (2, True), outcome.err
     assert list_proposals(folder)["proposals"] == []
 
 
 def test_a_witness_is_blocked_once_devices_are_billed(folder):
-    run("proposal", "new", folder, "--witness", "validator-4")
-    run("proposal", "new", folder, "--term", "readings=devices", "--from", day(9))
+    run("validator", "proposal", "new", folder, "--witness", "validator-4")
+    run("validator", "proposal", "new", folder, "--term", "readings=devices", "--from", day(9))
     approve_by_partners(folder, 2)
     approve_by_partners(folder, 1)
     # The blocked proposal is older, and must not hold up the next one.
-    run("proposal", "new", folder, "--limit", 5)
+    run("validator", "proposal", "new", folder, "--limit", 5)
     approve_by_partners(folder, 3)
     states = [item["state"] for item in list_proposals(folder)["proposals"]]
     assert (states, read_witness(folder)) == (["blocked", "enacted", "enacted"], "")
@@ -128,11 +130,13 @@ def test_a_witness_is_blocked_once_devices_are_billed(folder):
 def test_rules_7_need_an_upgrade_first(tmp_path, monkeypatch):
     monkeypatch.setattr(founding, "RULES_VERSION", 7)
     folder = found_consortium(tmp_path)
-    assert "--rules 8" in call("proposal", "new", folder, "--witness", "validator-2").err
+    assert (
+        "--rules 8" in call("validator", "proposal", "new", folder, "--witness", "validator-2").err
+    )
     assert "witness" not in list_proposals(folder)["policy"]
-    run("proposal", "new", folder, "--rules", 8)
+    run("validator", "proposal", "new", folder, "--rules", 8)
     approve_by_partners(folder, 1)
-    run("proposal", "new", folder, "--witness", "validator-2")
+    run("validator", "proposal", "new", folder, "--witness", "validator-2")
     approve_by_partners(folder, 2)
     assert get_witness(Office.open(folder).view) == "validator-2"
 
@@ -141,12 +145,12 @@ def test_the_vat_status_comes_from_the_offices_settings(folder):
     configure(
         folder, {("vat",): {date(2026, 1, 1): "small_business", date(2027, 1, 1): "standard"}}
     )
-    assert "20 %" in run("proposal", "new", folder, "--vat")
+    assert "20 %" in run("validator", "proposal", "new", folder, "--vat")
     approve_by_partners(folder, 1)
     rates = list_proposals(folder)["policy"]["vat"]
     assert [rate["permille"] for rate in rates] == [0, 200]
     assert rates[1]["first_day"] == "2027-01-01"
-    assert "--vat" in call("proposal", "new", folder, "--vat").err
+    assert "--vat" in call("validator", "proposal", "new", folder, "--vat").err
 
 
 def test_the_forms_propose_a_witness_its_removal_and_the_vat(folder):
@@ -161,6 +165,6 @@ def test_the_forms_propose_a_witness_its_removal_and_the_vat(folder):
         approve_by_partners(folder, 2)
         assert client.get(f"{NEW}?kind=vat").status_code == 200
         client.post(NEW, data={"kind": "vat"})
-    run("proposal", "approve", folder, 3, "--key", key_of(folder, 2))
+    run("validator", "proposal", "approve", folder, 3, "--key", key_of(folder, 2))
     listed = list_proposals(folder)
     assert (listed["policy"]["witness"], listed["proposals"][2]["missing"]) == (None, 1)

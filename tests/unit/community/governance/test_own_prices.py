@@ -69,7 +69,7 @@ def test_a_past_own_price_waits_for_its_approval_and_then_bills_the_difference(p
     run("validator", "approval", "approve", partners.third, "m1-1")
     join(partners.open(), build_table(20))
     assert [read_cents(partners, "m1", day) for day in (JUNE, JULY)] == [20, 20]
-    assert json.loads(run("audit", partners.third / "ledger", "--json"))["ok"]
+    assert json.loads(run("ledger", "audit", partners.third / "ledger", "--json"))["ok"]
 
 
 def test_a_tariff_of_an_invoiced_period_is_corrected_after_an_approval(partners):

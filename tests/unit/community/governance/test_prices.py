@@ -67,15 +67,15 @@ def test_new_prices_are_billed_only_once_their_proposal_is_enacted(partners, tmp
         page = client.post("/network/proposals/new", data={"kind": "prices"})
         assert "10:00-14:00" in words_of(page)
         assert "?kind=prices" not in client.get("/office").text
-    assert call("proposal", "new", partners.office, "--prices").code == 2
+    assert call("validator", "proposal", "new", partners.office, "--prices").code == 2
     for folder in (partners.witness, partners.third):
-        run("proposal", "approve", folder, 1)
+        run("validator", "proposal", "approve", folder, 1)
     assert list_levels(partners, "2026-07") == []
     close_month(partners.open(), 7)
     office = partners.open()
     assert get_settled_prices(office, JULY) == compute_own_prices(office.settings, JULY)
     assert [item.kind for item in list_notices(office.view, MARKET)] == [NoticeKind.FIRST_PRICES]
-    assert json.loads(run("audit", partners.third / "ledger", "--json"))["ok"]
+    assert json.loads(run("ledger", "audit", partners.third / "ledger", "--json"))["ok"]
 
 
 def test_an_invoiced_period_keeps_its_prices_until_a_vote_and_a_correction(partners, tmp_path):
@@ -106,10 +106,10 @@ def test_a_handover_with_an_own_price_needs_no_vote_but_is_listed(partners):
 
 def test_enacted_prices_supersede_their_rivals(partners):
     configure(partners, {SHARED: {START: 13}})
-    run("proposal", "new", partners.office, "--prices")
+    run("validator", "proposal", "new", partners.office, "--prices")
     configure(partners, {SHARED: {START: 14}})
     partners.adopt("--prices")
-    listed = json.loads(run("proposal", "list", partners.third, "--json"))
+    listed = json.loads(run("validator", "proposal", "list", partners.third, "--json"))
     assert [item["state"] for item in listed["proposals"]] == ["superseded", "enacted"]
     assert listed["policy"]["prices"]["shared"] == {str(START): 14}
 
@@ -119,12 +119,12 @@ def test_impossible_proposals_change_nothing(partners, tmp_path):
     unchanged, undated, too_many = 12, 13, {START + timedelta(n): 13 for n in range(300)}
     for price in (unchanged, undated, too_many):
         configure(partners, {SHARED: price})
-        assert call("proposal", "new", partners.office, "--prices").code == 2
+        assert call("validator", "proposal", "new", partners.office, "--prices").code == 2
     configure(partners, {SHARED: {START: 13}})
-    assert call("proposal", "new", partners.office, "--prices", "--limit", 5).code == 2
+    assert call("validator", "proposal", "new", partners.office, "--prices", "--limit", 5).code == 2
     others = found_sharing(tmp_path / "a", "contracts").office, found_consortium(tmp_path / "b")
     for folder in (partners.third, *others):
-        assert call("proposal", "new", folder, "--prices").code == 2
+        assert call("validator", "proposal", "new", folder, "--prices").code == 2
     assert partners.open().entries.block == block
 
 

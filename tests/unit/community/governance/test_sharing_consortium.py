@@ -222,7 +222,7 @@ def test_nobody_can_start_trading_or_change_the_time_zone(tmp_path):
         assert send(office.folder / LEDGER, [request]) != [Verdict.ACCEPTED]
     for folder in (consortium.office, consortium.third):
         assert call("community", "terms", folder).code == 2
-        assert call("proposal", "new", folder, "--term", "retail=40").code == 2
+        assert call("validator", "proposal", "new", folder, "--term", "retail=40").code == 2
     with pytest.raises(InputError, match="time_zone"):
         configure(office, time_zone='"UTC"')
 

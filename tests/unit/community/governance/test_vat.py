@@ -52,7 +52,7 @@ def test_the_table_follows_the_status_and_the_rates_of_the_profile(tmp_path):
 
 def test_the_first_status_needs_no_vote_and_no_approval(tmp_path):
     folder = prepare(tmp_path, 0)
-    run("proposal", "new", folder, "--limit", 0)
+    run("validator", "proposal", "new", folder, "--limit", 0)
     approve_by_partners(folder, 1)
     configure(folder, {VAT: "standard", ("sender", "vat_id"): "ATU12345675"})
     assert list_levels(folder) == {"vat_declared": "note"}
@@ -72,7 +72,7 @@ def test_nothing_is_billed_at_another_status_before_the_vote(tmp_path):
     configure(folder, {VAT: "standard"})
     assert list_stops(ClosePeriod(PERIOD), folder) == ["vat_not_agreed"]
     assert list_stops(CorrectPeriod(PERIOD, ["vat"]), folder) == ["vat_not_agreed"]
-    run("proposal", "new", folder, "--vat")
+    run("validator", "proposal", "new", folder, "--vat")
     assert list_stops(ClosePeriod(PERIOD), folder) == ["vat_not_agreed"]
     approve_by_partners(folder, 1)
     run("community", "close", folder, PERIOD, "--accept", "setting_adopted")

@@ -62,7 +62,7 @@ def folder(november, tmp_path):
 
 
 def read_list(folder):
-    return json.loads(run("approval", "list", folder, "--json"))
+    return json.loads(run("validator", "approval", "list", folder, "--json"))
 
 
 def list_states(folder):
@@ -70,7 +70,7 @@ def list_states(folder):
 
 
 def answer(folder, verb, request, validator=2):
-    return run("approval", verb, folder, request, "--key", key_of(folder, validator))
+    return run("validator", "approval", verb, folder, request, "--key", key_of(folder, validator))
 
 
 def read_cents(folder, member):
@@ -89,9 +89,9 @@ def pay(folder, document, cents=0, reason=""):
 
 
 def test_an_ordinary_month_needs_no_approval_even_under_a_limit_of_zero(folder):
-    run("proposal", "new", folder, "--limit", 0)
+    run("validator", "proposal", "new", folder, "--limit", 0)
     for validator in (2, 3):
-        run("proposal", "approve", folder, 1, "--key", key_of(folder, validator))
+        run("validator", "proposal", "approve", folder, 1, "--key", key_of(folder, validator))
     assert get_limit_nano(Office.open(folder).view) == 0
     run("community", "close", folder, PERIOD, *ESTIMATES)
     (invoice,) = list_documents(folder, "m1")
@@ -109,7 +109,7 @@ def test_an_ordinary_month_needs_no_approval_even_under_a_limit_of_zero(folder):
     close_december(folder)
     assert len(list_documents(folder, "m1")) == 4
     assert [read_list(folder)[key] for key in ("requests", "bookings")] == [[], []]
-    assert json.loads(run("audit", folder / "ledger", "--json"))["unusual_bookings"] == []
+    assert json.loads(run("ledger", "audit", folder / "ledger", "--json"))["unusual_bookings"] == []
 
 
 def test_a_close_waits_without_taking_a_number_and_finishes_once_approved(folder):
@@ -121,7 +121,7 @@ def test_a_close_waits_without_taking_a_number_and_finishes_once_approved(folder
     assert (issued_documents(Office.open(folder)), list_states(folder)) == ([], {"m3-1": "waiting"})
     assert "request m3-1" in run("community", "status", folder)
     report(folder, 29, sun=1.4)  # The office is not blocked.
-    assert "validator-2" in list_stops("approval", "approve", folder, "m3-1")
+    assert "validator-2" in list_stops("validator", "approval", "approve", folder, "m3-1")
     answer(folder, "approve", "m3-1")
     run("community", "close", folder, PERIOD, *ESTIMATES)
     numbers = [item.document.number for item in issued_documents(Office.open(folder))]
@@ -134,12 +134,12 @@ def test_a_close_waits_without_taking_a_number_and_finishes_once_approved(folder
     plan = WriteOff([invoice.number]).plan(Office.open(folder), DAY)
     assert "approval_needed" in [item.code for item in plan.findings]
     assert "m3-2" in list_stops(
-        "community", "pay", folder, "--write-off", invoice.number, "--accept", "large_write_off"
+        "community", "bank", "write-off", folder, invoice.number, "--accept", "large_write_off"
     )
     assert entries_of(Office.open(folder)) == {}
     answer(folder, "approve", "m3-2")
     before = read_cents(folder, "m3")
-    run("community", "pay", folder, "--write-off", invoice.number, "--accept", "large_write_off")
+    run("community", "bank", "write-off", folder, invoice.number, "--accept", "large_write_off")
     assert read_cents(folder, "m3") - before == invoice.total_cents
     run("community", "cancel", folder, invoice.number)  # It undoes the write-off too.
     assert list_states(folder) == {}
@@ -174,7 +174,7 @@ def test_a_large_overpayment_is_in_the_books_and_holds_up_no_other_member(folder
     assert read_cents(folder, "m3") == before["m3"] + ben.total_cents
     assert list_states(folder) == {"m1-1": "waiting"}
     answer(folder, "approve", "m1-1")
-    run("approval", "book", folder)
+    run("validator", "approval", "book", folder)
     assert (read_cents(folder, "m1"), list_states(folder)) == (before["m1"] + 100_000, {})
 
 

@@ -94,7 +94,7 @@ def test_a_withdrawn_file_is_written_again_with_new_ids_and_what_is_open(june):
     _, reference, account = first.entries()[0]
     book_entries(june, "2026-07-04", [(36, f"Part of {reference}", account)])
     assert not Run(june, 7, 5).written
-    command = ["community", "pay", str(june.folder), "--not-at-bank", str(lost)]
+    command = ["community", "bank", "withdraw", str(june.folder), str(lost)]
     output = CliRunner().invoke(app, [*command, "--accept", "file_maybe_sent"]).output
     assert f"withdrawn: {lost.name}: 2 payments, 1.92 EUR together\n" in output
     second = Run(june, 7, 5)

@@ -94,14 +94,15 @@ class Treasurer:
             "</Stmt></BkToCstmrStmt></Document>"
         )
 
-    def pay(self, arguments):
-        """Return the command's output, or its error."""
-        words = ["community", "pay", str(self.folder), *shlex.split(arguments)]
+    def bank(self, arguments):
+        """Return the output of a command of `community bank`, or its error."""
+        command, *rest = shlex.split(arguments)
+        words = ["community", "bank", command, str(self.folder), *rest]
         result = CliRunner().invoke(app, words)
         return str(result.exception) if result.exit_code else result.output
 
     def count(self, arguments):
-        report = json.loads(self.pay(f"{arguments} --json"))
+        report = json.loads(self.bank(f"import {arguments} --json"))
         assert sum(report["counts"].values()) == report["rows"]
         return {outcome: count for outcome, count in report["counts"].items() if count}
 
@@ -146,19 +147,20 @@ def test_strangers_numbers_are_stored_as_unmatched_and_decided_without_the_file(
         f"10;{STRANGERS};Ihre Rechnung 2026-0003;-480,00",
         f"10;{BENS};RF31 2026 0001;0,96",
     )
-    output = treasurer.pay("a.csv")
+    output = treasurer.bank("import a.csv")
     assert output.endswith("3 rows: 0 booked, 0 already known, 0 not executed, 3 unmatched\n")
     assert "\x1b" not in output
     assert treasurer.count("a.csv") == {"unmatched": 3}
     treasurer.check(UNPAID, bank=202_096, suspense=-202_096)
-    listed = json.loads(treasurer.pay("--unmatched --json"))["unmatched"]
+    listed = json.loads(treasurer.bank("list --unmatched --json"))["unmatched"]
     assert [entry["id"] for entry in listed] == ["E1", "E2", "E3"]
     assert {item["member"] for item in listed[2]["suggestions"]} == {"Ada Moser", "Ben Kern"}
-    decisions = "--ignore E1 --ignore E2 --for E3=2026-0001"
-    assert "E3  €0.96 on 2026-12-10 (a.csv:4): booked on 2026-0001" in treasurer.pay(
-        f"{decisions} --accept transfer_diverted"
+    treasurer.bank("ignore E1 E2")
+    assert "E3  €0.96 on 2026-12-10 (a.csv:4): booked on 2026-0001" in treasurer.bank(
+        "assign E3=2026-0001 --accept transfer_diverted"
     )
-    assert treasurer.pay(decisions) == "Nothing was changed.\n"
+    for decision in ("ignore E1 E2", "assign E3=2026-0001"):
+        assert treasurer.bank(decision) == "Nothing was changed.\n"
     treasurer.check([0, 96, -160], suspense=0, other_income=-250_000, other_costs=48_000)
     assert treasurer.count("a.csv") == {"known": 3}
 
@@ -181,7 +183,7 @@ def test_a_total_and_its_parts_count_once(treasurer, files, is_own_batch):
     if is_own_batch:
         assert [list(count) for count in counts] == [["booked"], ["known"], ["known"], ["known"]]
     else:  # nothing proves that the total is made of these parts
-        assert "possible duplicate" in treasurer.pay("--unmatched")
+        assert "possible duplicate" in treasurer.bank("list --unmatched")
         assert treasurer.count("total.csv --duplicate total.csv:2") == {"known": 1}
     treasurer.check([0, 0, -160], bank=192, suspense=0)
 
@@ -192,10 +194,10 @@ def test_a_batch_is_recognised_by_its_id_on_any_day(treasurer, day):
     assert treasurer.count("a.csv") == {"booked": 1}
     assert treasurer.count("a.csv --for 2026-0001 --for 2026-0002") == {"known": 1}
     assert [due.cents for due in dues(treasurer.office)] == [-160]
-    assert "Undo that booking first" in treasurer.pay("--for E1=2026-0001")
-    treasurer.pay("--undo E1")
+    assert "Undo that booking first" in treasurer.bank("assign E1=2026-0001")
+    treasurer.bank("undo E1")
     treasurer.check(UNPAID, suspense=-192)
-    treasurer.pay("--for 2026-0001 --for 2026-0002")
+    treasurer.bank("assign 2026-0001 2026-0002")
     assert [due.cents for due in dues(treasurer.office)] == [-160]
 
 
@@ -203,20 +205,20 @@ def test_a_doubtful_duplicate_stays_out_of_the_books_until_it_is_decided(treasur
     treasurer.write("a.csv", f"10;{ADAS};2026-0001;0,96")
     treasurer.write("b.csv", "10;;Gutschrift;0,96")
     assert treasurer.count("a.csv b.csv") == {"booked": 1, "unmatched": 1}
-    assert "compare with E1" in treasurer.pay("b.csv")
+    assert "compare with E1" in treasurer.bank("import b.csv")
     treasurer.check([0, 96, -160], bank=96, suspense=0)
-    treasurer.pay("--duplicate E2")
+    treasurer.bank("duplicate E2")
     assert treasurer.count("b.csv") == {"known": 1}
-    treasurer.pay("--for E2=2026-0002")
+    treasurer.bank("assign E2=2026-0002")
     treasurer.check([0, 0, -160], bank=192)
 
 
 def test_a_return_reopens_the_item_and_its_fee_is_the_communitys(treasurer):
     treasurer.write("a.csv", f"17;;{treasurer.collect()};1,92", f"17;{ADAS};Retour 2026-0001;-3,96")
-    assert "with a bank charge of €3.00" in treasurer.pay("a.csv")
+    assert "with a bank charge of €3.00" in treasurer.bank("import a.csv")
     treasurer.write_camt("b.xml", (-396, remit("2026-0001", "AC04")))
     assert treasurer.count("b.xml") == {"known": 1}
-    assert "returned with AC04" in treasurer.pay("--list")
+    assert "returned with AC04" in treasurer.bank("list")
     treasurer.check([96, 0, -160], bank=-204, bank_charges=300)
 
 
@@ -224,14 +226,14 @@ def test_an_overpayment_is_refunded_only_as_confirmed(treasurer):
     def list_payable():
         return [item.open_cents for item in payable_items(treasurer.office)]
 
-    assert "not overpaid" in treasurer.pay("--refund 2026-0001")
+    assert "not overpaid" in treasurer.bank("refund 2026-0001")
     treasurer.write("a.csv", f"01;{ADAS};2026-0001;10,96")
-    assert "is overpaid by €10.00" in treasurer.pay("a.csv")
+    assert "is overpaid by €10.00" in treasurer.bank("import a.csv")
     assert list_payable() == [96, -160]
-    held = json.loads(treasurer.pay("--json"))
+    held = json.loads(treasurer.bank("sepa --json"))
     assert held["unconfirmed_refunds"] == [{"reference": "RF3120260001", "cents": 1000}]
     assert held["files"][-1]["summary"].startswith("1 payout, 1.60")
-    assert "refund confirmed: €10.00" in treasurer.pay("--refund 2026-0001")
+    assert "refund confirmed: €10.00" in treasurer.bank("refund 2026-0001")
     assert list_payable() == [-1000, 96, -160]
     treasurer.write("b.csv", f"02;{ADAS};2026-0001;-10,00", f"12;{ADAS};2026-0001;10,00")
     assert treasurer.count("b.csv") == {"booked": 2}
@@ -240,11 +242,11 @@ def test_an_overpayment_is_refunded_only_as_confirmed(treasurer):
 
 def test_a_booking_and_a_write_off_are_undone(treasurer):
     treasurer.write("a.csv", f"10;{ADAS};RF3120260001;0,90")
-    treasurer.pay("a.csv")
-    assert "E2  €0.06" in treasurer.pay("--write-off RF3120260001")
+    treasurer.bank("import a.csv")
+    assert "E2  €0.06" in treasurer.bank("write-off RF3120260001")
     treasurer.check([0, 96, -160], write_offs=6)
-    assert treasurer.pay("--undo E1 --undo E2").count("undone") == 2
-    assert treasurer.pay("--undo E1 --undo E2") == "Nothing was left to undo.\n"
+    assert treasurer.bank("undo E1 E2").count("undone") == 2
+    assert treasurer.bank("undo E1 E2") == "Nothing was left to undo.\n"
     assert treasurer.count("a.csv") == {"unmatched": 1}
     treasurer.check(UNPAID, bank=90, suspense=-90, write_offs=0)
     assert audit_ledger(treasurer.folder / LEDGER).ok
@@ -258,29 +260,28 @@ def test_entries_are_assigned_and_moved_by_file_and_line(treasurer):
         ("--ignore a.csv:2", UNPAID),
     ):
         for _ in range(2):
-            assert "1 row: " in treasurer.pay(f"a.csv {arguments}")
+            assert "1 row: " in treasurer.bank(f"import a.csv {arguments}")
         treasurer.check(open_cents, bank=50, suspense=0)
 
 
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ("a.csv --for 2026-0001", 'such as --for "a.csv:2=RF3120260001"'),
-        ("a.csv --for 2026-0003", "None of these bank entries"),
-        ("a.csv --for 2026-0088", "2026-0088: No invoice"),
-        ("a.csv --ignore a.csv:9", "a.csv:9: This is neither"),
-        ("a.csv --ignore a.csv:2 --for a.csv:2=2026-0001", "more than one decision"),
-        ("a.csv --for a.csv:2=2026-0001 --for a.csv:2=2026-0002", "add up to"),
-        ("a.csv future.csv", "future.csv:2: The booking date 30"),
-        ("a.csv --undo E1", "Give either"),
-        ("--undo E1", "No entry has this id"),
-        ("--write-off 2026-0001 --write-off 2026-0088", "2026-0088: No invoice"),
+        ("import a.csv --for 2026-0001", 'such as --for "a.csv:2=RF3120260001"'),
+        ("import a.csv --for 2026-0003", "None of these bank entries"),
+        ("import a.csv --for 2026-0088", "2026-0088: No invoice"),
+        ("import a.csv --ignore a.csv:9", "a.csv:9: This is neither"),
+        ("import a.csv --ignore a.csv:2 --for a.csv:2=2026-0001", "more than one decision"),
+        ("import a.csv --for a.csv:2=2026-0001 --for a.csv:2=2026-0002", "add up to"),
+        ("import a.csv future.csv", "future.csv:2: The booking date 30"),
+        ("undo E1", "No entry has this id"),
+        ("write-off 2026-0001 2026-0088", "2026-0088: No invoice"),
     ],
 )
 def test_a_rejected_command_changes_nothing(treasurer, arguments, message):
     treasurer.write("a.csv", "10;;Ada Moser;0,90", "10;;Ada Moser;0,70")
     treasurer.write("future.csv", "30;;Strom;0,96")
-    assert message in treasurer.pay(arguments)
+    assert message in treasurer.bank(arguments)
     assert not entries_of(treasurer.office)
     treasurer.check(UNPAID, bank=0)
 
@@ -289,7 +290,7 @@ def test_the_next_command_completes_a_booking_that_missed_the_ledger(treasurer):
     treasurer.write("a.csv", "10;;2026-0001;0,96")
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Office, "write", lambda *_: 1 / 0)
-        assert "division by zero" in treasurer.pay("a.csv")
+        assert "division by zero" in treasurer.bank("import a.csv")
     assert treasurer.count("a.csv") == {"known": 1}
     treasurer.check([0, 96, -160], bank=96)
 
@@ -332,7 +333,7 @@ def test_a_batch_sent_after_the_backup_is_adopted_with_its_returns(treasurer, is
 def test_a_lost_batch_is_adopted_after_the_transfer_that_preceded_it(treasurer):
     restored, transfer = restore(treasurer), f"02;{ADAS};2026-0001;0,96"
     treasurer.write("a.csv", transfer)
-    treasurer.pay("a.csv")
+    treasurer.bank("import a.csv")
     restored.write("b.csv", transfer, f"17;;{treasurer.collect()};0,96")
     assert restored.count("b.csv") == {"booked": 2}
     restored.check([0, 0, -160], suspense=0)
@@ -340,17 +341,17 @@ def test_a_lost_batch_is_adopted_after_the_transfer_that_preceded_it(treasurer):
 
 def test_a_restored_folder_writes_no_file_while_new_entries_are_unmatched(treasurer):
     treasurer.write("old.csv", "01;;Spende;5,00")
-    treasurer.pay("old.csv")
+    treasurer.bank("import old.csv")
     restored = restore(treasurer)
     restored.write("a.csv", f"17;;{treasurer.collect()};1,91")  # not the batch's total
     assert restored.count("a.csv") == {"unmatched": 1}
-    assert "does not know: E2. List them" in restored.pay("")
+    assert "does not know: E2. List them" in restored.bank("sepa")
     assert not list(restored.folder.glob("payments/*"))
-    assert "--accept file_maybe_sent" in restored.pay("--ignore E2")
-    restored.pay("--ignore E2 --accept file_maybe_sent")
-    assert "send to the bank" in restored.pay("--accept restored")
-    restored.pay("--undo E2")
-    assert "2 unmatched bank rows" in restored.pay("")
+    assert "--accept file_maybe_sent" in restored.bank("ignore E2")
+    restored.bank("ignore E2 --accept file_maybe_sent")
+    assert "send to the bank" in restored.bank("sepa --accept restored")
+    restored.bank("undo E2")
+    assert "2 unmatched bank rows" in restored.bank("sepa")
 
 
 @pytest.mark.parametrize("reason", ["AM04", ""])
@@ -361,34 +362,34 @@ def test_a_return_needs_its_payment_and_never_exceeds_it(treasurer, reason, is_b
     treasurer.write("a.csv", "05;;Sammler;1,92")
     treasurer.write_camt("b.xml", (-396, remit("2026-0001", reason)))
     assert treasurer.count("a.csv b.xml") == {"unmatched": 2}
-    assert "Book the direct debit or payment first" in treasurer.pay("--for E2=2026-0001")
-    treasurer.pay("--for E2=2026-0001 --for E1=2026-0001 --for E1=2026-0002")
-    assert "Undo that entry too" in treasurer.pay("--undo E1")
+    assert "Book the direct debit or payment first" in treasurer.bank("assign E2=2026-0001")
+    treasurer.bank("assign E2=2026-0001 E1=2026-0001 E1=2026-0002")
+    assert "Undo that entry too" in treasurer.bank("undo E1")
     treasurer.check([96, 0, -160], bank_charges=300, suspense=0)
-    treasurer.pay("--undo E1 --undo E2")
+    treasurer.bank("undo E1 E2")
     treasurer.check(UNPAID, bank_charges=0)
 
 
 def test_a_return_that_is_read_first_is_booked_with_its_debit(treasurer):
     treasurer.write("a.csv", f"16;;{treasurer.collect()};1,92")
     treasurer.write_camt("b.xml", (-396, remit("2026-0001", "AM04")))
-    assert "E1=INVOICE" in treasurer.pay("b.xml")
-    assert "with a bank charge of €3.00" in treasurer.pay("a.csv")
+    assert "E1=INVOICE" in treasurer.bank("import b.xml")
+    assert "with a bank charge of €3.00" in treasurer.bank("import a.csv")
     treasurer.check([96, 0, -160], suspense=0)
 
 
 def test_more_than_the_invoice_is_never_debited(treasurer):
     with write_database(treasurer.folder) as db:
         import_payments(db, [Payment(BankRow(BOOKED, -300, "Retour"), (("RF3120260001", -300),))])
-    assert "More is open than was invoiced" in treasurer.pay("")
+    assert "More is open than was invoiced" in treasurer.bank("sepa")
     assert [due.cents for due in dues(treasurer.office) if due.sent] == [96, -160]
 
 
 def test_undoing_the_parts_brings_back_a_total_that_was_confirmed_as_their_duplicate(treasurer):
     treasurer.write("total.csv", "17;;Sammeleinzug 2 Posten;1,92")
     treasurer.write_camt("parts.xml", (96, remit("2026-0001")), (96, remit("2026-0002")))
-    for arguments in ("total.csv", "parts.xml", "--duplicate E1"):
-        treasurer.pay(arguments)
+    for arguments in ("import total.csv", "import parts.xml", "duplicate E1"):
+        treasurer.bank(arguments)
     assert undo_import(treasurer.office, range(2, 4), (), unlock(treasurer.folder / KEY)) == 2
     treasurer.check(UNPAID, bank=192, suspense=-192)
 
@@ -396,12 +397,12 @@ def test_undoing_the_parts_brings_back_a_total_that_was_confirmed_as_their_dupli
 def test_a_return_waits_again_when_the_import_of_its_debit_is_undone(treasurer):
     treasurer.write("a.csv", f"16;;{treasurer.collect()};1,92")
     treasurer.write_camt("b.xml", (-396, remit("2026-0001", "AM04")))
-    treasurer.pay("b.xml")
-    treasurer.pay("a.csv")
+    treasurer.bank("import b.xml")
+    treasurer.bank("import a.csv")
     undo_import(treasurer.office, range(2, 3), [1], unlock(treasurer.folder / KEY))
     treasurer.check(UNPAID, bank=-396, bank_charges=0, suspense=396)
     assert list_debits(treasurer) == []  # the batch counts as under way again
-    treasurer.pay("a.csv")
+    treasurer.bank("import a.csv")
     treasurer.check([96, 0, -160], bank=-204, bank_charges=300, suspense=0)
 
 

@@ -31,7 +31,7 @@ def test_an_earlier_transfer_of_one_half_leads_to_no_second_debit(june, monkeypa
         assert Run(june, 7, 3).entries()[1] == (48, reference, BEN_IBAN)
     move_clock(date(2026, 7, 6))
     batches = batches_of(june)
-    run("community", "pay", june.folder)
+    run("community", "bank", "sepa", june.folder)
     assert (batches_of(june), list_debts(june)) == (batches, [(48, True)])
     book_entries(june, "2026-07-17", [(48, reference, BEN_IBAN)])
     assert (list_debts(june), unconfirmed_refunds(june)) == ([], {})

@@ -363,7 +363,9 @@ def test_a_direct_invoice_that_was_paid_to_the_organiser_is_explained(market, tm
     row = replace(question.entry.row, text=f"{reference} {BEN_TO_SOL}")
     (both,) = list_questions(books, [books.add(State.UNMATCHED, Payment(row)).id])
     assert [item.documents for item in both.candidates] == [(BEN_TO_SOL,)]
-    assert "Forward or return" in call("community", "pay", market.folder, "--unmatched").out
+    assert (
+        "Forward or return" in call("community", "bank", "list", market.folder, "--unmatched").out
+    )
     with clicking(market.folder, today=LATER) as client:
         assert "Forward or return" in client.get("/office/payments/unmatched").text
 

@@ -21,7 +21,7 @@ def test_a_paid_invoice_leaves_only_later_trades_on_the_account(tmp_path):
     amount = f"{invoice.total_cents / 100:.2f}".replace(".", ",")
     path = tmp_path / "bank.csv"
     path.write_text(f"Buchungsdatum;Text;Betrag\n03.12.2026;{invoice.reference};+{amount}\n")
-    run("community", "pay", folder, path)
+    run("community", "bank", "import", folder, path)
     office = Office.open(folder)
     account = office.value(account_key("m1"), Account)
     december = office.value("bill/m1/2026-12-01", Bill)

@@ -34,7 +34,7 @@ def test_traded_energy_is_collected_paid_out_and_reminded(tmp_path):
     assert ("Rehearsal" in text, "We collect on" in text) == (False, True)
 
     with clock_at(at(44, 9)):
-        run("community", "pay", folder)
+        run("community", "bank", "sepa", folder)
     entries = []
     for kind, sign, document, iban in (
         ("collection", 1, ada, ADA_IBAN),

@@ -92,7 +92,9 @@ def test_a_tenant_pays_for_local_and_grid_energy_and_the_documents_verify(office
     end_period(office.folder, "2026-11")
     assert settled_grid_prices(Office.open_live(office.folder), FIRST) is None
     assert settled_grid_prices(Office.open(office.folder), FIRST).price_micro_per_kwh == 320_000
-    assert CliRunner().invoke(app, ["audit", str(office.folder / "ledger")]).exit_code == 0
+    assert (
+        CliRunner().invoke(app, ["ledger", "audit", str(office.folder / "ledger")]).exit_code == 0
+    )
 
 
 def test_a_high_tariff_and_a_price_each_begin_on_their_first_day(office, tmp_path):

@@ -94,7 +94,9 @@ def test_the_invoice_names_the_hours_and_verifies_offline(office):
         path = office.folder / "documents/2026-11" / f"{document.number}.pdf"
         result = CliRunner().invoke(app, ["verify", str(path), "--root", document.check_code])
         assert result.exit_code == 0, result.output
-    assert CliRunner().invoke(app, ["audit", str(office.folder / "ledger")]).exit_code == 0
+    assert (
+        CliRunner().invoke(app, ["ledger", "audit", str(office.folder / "ledger")]).exit_code == 0
+    )
 
 
 def test_unbilled_days_follow_the_settings_and_billed_days_keep_their_windows(office, tmp_path):

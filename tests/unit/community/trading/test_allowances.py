@@ -63,7 +63,7 @@ def build_story(parent):
     admit(folder, TABLE)
     terms = "--set", "per_day=2.5", "--set", "trading_days=1", "--set", "fine=100"
     proposed = show(folder, *terms)
-    run("proposal", "approve", folder, 1, "--key", folder / f"{STANDBY}.json")
+    run("validator", "proposal", "approve", folder, 1, "--key", folder / f"{STANDBY}.json")
     run("community", "instruct", folder, "Sun GmbH", "--set", "sell_allowances_above=40")
     run("community", "instruct", folder, "Ben Kern", "--set", "buy_allowances_below=60")
     run("community", "instruct", folder, "Ada Moser", "--set", "buy_allowances_below=30")
@@ -147,7 +147,7 @@ def test_trades_fines_and_refunds_reach_invoices_that_verify(story, tmp_path):
         account = Office.open(folder).value(account_key(member), Account)
         assert (abs(account.available_nano), account.escrow_nano) == (owed_cents * NANO_PER_CENT, 0)
         run("verify", find_pdf(folder, document), "--root", document.check_code)
-    run("audit", folder)
+    run("ledger", "audit", folder)
 
 
 def test_a_late_last_day_takes_back_trades_and_banked_allowances(story, tmp_path):
@@ -171,7 +171,7 @@ def test_a_late_last_day_takes_back_trades_and_banked_allowances(story, tmp_path
     assert list_carbon_rows(folder, "m2") == [("self_billed", 700, 28, 0)]
     assert list_carbon_rows(folder, "m3") == []
     assert sum(item.owed_cents for item in list_documents(folder, "m3")) == 0
-    run("audit", folder)
+    run("ledger", "audit", folder)
 
 
 def test_close_explains_why_a_cancelled_document_gets_no_replacement(story, tmp_path):
@@ -302,7 +302,7 @@ def test_a_refund_follows_certificates_after_the_scheme_and_ends_with_the_first_
     assert select(show(folder, "Ada Moser"), 1, "refunded_nano")["m1"] == (6 * 20 * NANO_PER_CENT,)
     assert get_corrections(Office.open(folder).view, "m1").days == []
     require_explained_balances(folder)
-    run("audit", folder)
+    run("ledger", "audit", folder)
 
 
 def end_ada(last_day):
@@ -356,4 +356,4 @@ def test_a_market_moves_to_another_design_after_a_trade_and_with_open_orders(tmp
     bought_g = select(show(folder), 1, "bought_g")
     assert bought_g["m1"] == bought_g["m3"] == (1400,)
     require_explained_balances(folder)
-    run("audit", folder)
+    run("ledger", "audit", folder)

@@ -86,4 +86,4 @@ def test_random_trades_and_corrections_conserve_certificates_and_money(tmp_path,
         signs = [1 if document.kind == "self_billed" else -1 for document in documents]
         cents = sum(sign * d.total_cents for sign, d in zip(signs, documents, strict=True))
         assert view.get(f"account/{member}", Account).available_nano == cents * NANO_PER_CENT
-    run("audit", folder)
+    run("ledger", "audit", folder)

@@ -131,7 +131,7 @@ def test_a_sale_is_retired_and_invoiced_and_follows_a_correction(sold, tmp_path)
         assert list_rows(folder, member) == rows
         for document in list_documents(folder, member):
             run("verify", find_pdf(folder, document), "--root", document.check_code)
-    run("audit", folder)
+    run("ledger", "audit", folder)
 
 
 def test_a_late_last_day_takes_purchases_back_with_vat_and_without_an_approval(tmp_path):
@@ -172,7 +172,7 @@ def test_a_late_last_day_takes_purchases_back_with_vat_and_without_an_approval(t
     office = Office.open(folder)
     assert has_limit(office)
     assert not office.view.keys("approvals/")
-    run("audit", folder)
+    run("ledger", "audit", folder)
 
 
 def test_one_billing_also_covers_the_day_on_which_a_refunded_trade_was_made(sold, tmp_path):
@@ -191,7 +191,7 @@ def test_a_small_correction_keeps_the_trades(sold, tmp_path):
     assert [trade["energy_wh"] for trade in read_members(folder)["m3"]["trades"]] == [2_000]
     trade(folder, 30, 16)
     assert read_energies(folder) == {"m1": (0, 3_200), "m3": (8_000, 0)}
-    run("audit", folder)
+    run("ledger", "audit", folder)
 
 
 def test_a_buyer_returns_what_it_no_longer_needs(sold, tmp_path):
@@ -217,7 +217,7 @@ def test_premiums_follow_a_correction(tmp_path):
     run("community", "close", folder, "2026-11")
     cents = [sum(row[2] for row in list_rows(folder, member)) for member in ("m1", "m2", "m3")]
     assert cents == [12, 12, 24]
-    run("audit", folder)
+    run("ledger", "audit", folder)
 
 
 def test_premiums_of_a_day_that_is_already_billed_are_no_payments(tmp_path, monkeypatch):
@@ -244,7 +244,7 @@ def test_a_late_file_brings_certificates(noon, tmp_path):
     report(folder, 30)
     trade(folder, 31, 8)
     assert read_energies(folder) == {"m1": (0, 12_000), "m3": (12_000, 0)}
-    run("audit", folder)
+    run("ledger", "audit", folder)
 
 
 def test_a_plant_can_be_enlarged_but_not_reduced(noon, tmp_path):

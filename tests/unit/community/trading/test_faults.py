@@ -91,7 +91,7 @@ def test_an_outage_a_dead_meter_and_a_debt_lose_no_energy(tmp_path):
     output = run("community", "import", folder, files[2])
     for party in ("Sun GmbH gets", "Ben Kern owes"):
         assert f"{party} 1.40 EUR on the next regular document" in output
-    assert "audit ok" in run("audit", folder / "ledger")
+    assert "audit ok" in run("ledger", "audit", folder / "ledger")
 
 
 def test_a_pause_a_new_key_and_a_second_metering_point_are_invoiced(tmp_path):

@@ -193,7 +193,7 @@ def test_nothing_from_a_rehearsal_asks_for_money_but_its_books_balance(folder):
         == "Rehearsal: Sonnfeld: Invoice 2026-0001, Credit note (self-billing) 2026-0002"
     )
     assert mail.get_body().get_content().startswith("This is a rehearsal.")
-    refusal = call("community", "pay", folder).err
+    refusal = call("community", "bank", "sepa", folder).err
     assert f"would now collect €{invoice.total_cents / 100:.2f}" in refusal
     assert not list(folder.rglob("*.xml"))
 

@@ -84,7 +84,7 @@ def test_validators_that_cannot_vote_do_not_confirm(folder, monkeypatch):
     assert run("community", "election", folder).count("not confirmed yet") == 2
     run_partners(folder, monkeypatch, states | {PARTNERS[2]: NodeState(0)})
     assert read_json("election", folder)["weights"] == dict.fromkeys(PARTNERS, 1)
-    assert "audit ok" in run("audit", folder / LEDGER)
+    assert "audit ok" in run("ledger", "audit", folder / LEDGER)
 
 
 def test_a_member_votes_on_its_page_and_by_command(folder):
@@ -105,7 +105,7 @@ def test_a_member_votes_on_its_page_and_by_command(folder):
     assert read_json("vote", folder, "Ada Moser") == {"backs": "operator", "ballot": PARTNERS[:2]}
     assert read_json("vote", folder, "m1", "--ballot", "") == {"backs": "operator", "ballot": []}
     assert "operator" not in run("community", "history", folder)
-    run("export", "m1", folder / LEDGER, "-o", path := folder.parent / "ada.json")
+    run("ledger", "export", "m1", folder / LEDGER, "-o", path := folder.parent / "ada.json")
     assert json.loads(path.read_text("utf-8"))["backing"][0]["value"] == {"validator": "operator"}
 
 
@@ -137,7 +137,7 @@ def test_an_engine_that_is_named_after_scores_says_that_it_uses_none(tmp_path, e
 def test_a_test_network_says_that_its_engine_uses_no_scores(tmp_path, monkeypatch):
     monkeypatch.setattr("gridpact.apps.cli.validators.devnet._run", lambda *_, **__: None)
     for engine, is_said in (("score-dpos", True), ("pbft", False)):
-        done = call("devnet", "--out", tmp_path / engine, "--engine", engine)
+        done = call("validator", "devnet", "--out", tmp_path / engine, "--engine", engine)
         assert (done.code, "uses no scores" in done.err) == (0, is_said)
 
 

@@ -150,9 +150,12 @@ def test_validators_with_rules_9_must_upgrade_first(tmp_path, monkeypatch):
     monkeypatch.setattr(founding, "RULES_VERSION", 9)
     folder = found_consortium(tmp_path)
     for term in ("supplier_prices=own", f"time_of_day={EVENING}"):
-        assert "version 10" in call("proposal", "new", folder, "--term", term, "--from", day(9)).err
+        assert (
+            "version 10"
+            in call("validator", "proposal", "new", folder, "--term", term, "--from", day(9)).err
+        )
     monkeypatch.undo()
-    run("proposal", "new", folder, "--rules", 10)
+    run("validator", "proposal", "new", folder, "--rules", 10)
     approve_by_partners(folder, 1)
     assert read_terms(folder, "supplier_prices") == ["common"]
 

@@ -28,12 +28,12 @@ def test_import_close_backup_export_and_erasure_work_beside_the_node(tmp_path):
         run("community", "import", folder, day_file(tmp_path, day(30)))
         assert "2 documents" in run("community", "close", folder, "2026-11")
         run("community", "backup", folder, tmp_path / "backups")
-        run("export", "m3", folder / "ledger", "-o", tmp_path / "ben.json")
+        run("ledger", "export", "m3", folder / "ledger", "-o", tmp_path / "ben.json")
         assert "forgot Ben Kern" in run(
             "community", "forget", folder, "Ben Kern", "--accept", "erasure_final"
         )
         assert "joins: Eva" in admit(folder, table.replace("Ben Kern", "Eva Lang"))
-        assert "audit ok" in run("audit", folder / "ledger")
+        assert "audit ok" in run("ledger", "audit", folder / "ledger")
     point = BEN.lower()
     assert point in json.dumps(json.loads((tmp_path / "ben.json").read_text("utf-8")))
     assert not [key for key in Office.open(folder).entries if "/m3/" in key]
@@ -43,4 +43,4 @@ def test_import_close_backup_export_and_erasure_work_beside_the_node(tmp_path):
     shutil.copytree(backup, folder)
     run("community", "confirm-restore", folder)
     run("community", "advance", folder, day(34))
-    assert "audit ok" in run("audit", folder / "ledger")
+    assert "audit ok" in run("ledger", "audit", folder / "ledger")

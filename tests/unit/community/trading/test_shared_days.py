@@ -48,7 +48,7 @@ def test_days_from_the_setting_on_are_invoiced_at_the_middle_of_the_band(folder)
     assert bill(office, "m1", "2026-10").total_nano == -16_000 * MIDDLE_MICRO
     assert bill(office, "m2", "2026-10").total_nano == 32_000 * MIDDLE_MICRO
     assert len(issued_documents(office)) == 3
-    run("audit", folder)
+    run("ledger", "audit", folder)
 
 
 def test_a_later_file_corrects_a_shared_day(folder):

@@ -97,12 +97,16 @@ def test_a_validator_does_not_join_a_second_network(network, tmp_path):
 def test_the_commands_for_networks_without_seats_explain_what_replaces_them(network):
     options = "--name", "coop", "--port", 7104, "-o", network / "coop.json"
     like = "--like", network / "c"
-    assert_refused(network, "community candidate", "join", network / "coop", *like, *options)
-    assert_refused(network, "--admit", "admit", network / "c", network / "gemeinde.candidate")
+    assert_refused(
+        network, "community candidate", "validator", "join", network / "coop", *like, *options
+    )
+    assert_refused(
+        network, "--admit", "validator", "admit", network / "c", network / "gemeinde.candidate"
+    )
 
 
 def test_the_key_of_a_seat_rotates_only_while_its_validator_runs(network):
-    assert_refused(network, "gridpact node", "signer", "rotate", network / "c")
+    assert_refused(network, "gridpact node", "validator", "signer", "rotate", network / "c")
 
 
 def test_a_newcomer_is_told_that_it_needs_a_proposal(network):
@@ -167,7 +171,12 @@ def test_the_office_replaces_its_lost_node_and_keeps_its_records(network):
 
 @pytest.mark.parametrize(
     "command",
-    ["node {}", "proposal list {}", "proposal approve {} 1", "community invite {} a@b.at"],
+    [
+        "node {}",
+        "validator proposal list {}",
+        "validator proposal approve {} 1",
+        "community invite {} a@b.at",
+    ],
 )
 def test_commands_name_the_next_step_of_a_candidate(network, command):
     arguments = command.format(network / "gemeinde").split()
@@ -187,7 +196,7 @@ def test_mixed_up_files_and_folders_are_named(network):
     options = "--name", "D", "--market", "auction", "--unsealed", *["--validator", file] * 2
     assert_refused(network, "is given twice", "community", "init", network / "d", *options)
     run(*join, home)
-    assert_refused(network, "start its validator first", "proposal", "list", home)
+    assert_refused(network, "start its validator first", "validator", "proposal", "list", home)
     assert_refused(network, "only the office's validator", "community", "status", home)
 
 

@@ -77,7 +77,7 @@ def test_the_standby_alone_takes_days_from_a_file_and_from_estimates_to_the_end(
     for devices in (plants, []):
         body, payload = IssueCertificates(MARKET, str(day(2)), 0), IssuePayload(devices, 8_000)
         assert sign_as(folder, STANDBY, (Kind.ISSUE_CERTIFICATES, body, payload)) == NOT_DERIVED
-    run("audit", folder / LEDGER)
+    run("ledger", "audit", folder / LEDGER)
 
 
 def test_only_the_whole_file_is_accepted_with_its_own_values_and_version(folder):
@@ -144,8 +144,8 @@ def test_days_cannot_drift_from_midnight_and_a_short_one_does_not_stop_new_terms
         body = SetDayTariff(MARKET, start_s, hours, HOUR_S, tariff, 0)
         return sign_as(folder, STANDBY, (Kind.DAY_TARIFF, body, None))
 
-    run("proposal", "new", folder, "--term", "network_fee=4", "--from", day(5))
-    run("proposal", "approve", folder, 1, "--key", folder / f"{STANDBY}.json")
+    run("validator", "proposal", "new", folder, "--term", "network_fee=4", "--from", day(5))
+    run("validator", "proposal", "approve", folder, 1, "--key", folder / f"{STANDBY}.json")
     assert price(3, at(3), 22) == ACCEPTED
     assert advance(folder, at(2, 13)) == []
     assert price(4, at(3, 22), 23) == NOT_DERIVED

@@ -31,7 +31,9 @@ def write_orders(folder: Path, rows: str, header: str = HEADER) -> Path:
 def test_a_file_clears_whole_orders_beside_others(tmp_path: Path) -> None:
     """Both blocks are worth more than the lamp: in slot 2 it goes without, and sets the price."""
     path, out = write_orders(tmp_path, DAY), tmp_path / "traded.csv"
-    result = CliRunner().invoke(app, ["clear", "blocks", str(path), "-o", str(out), "--json"])
+    result = CliRunner().invoke(
+        app, ["market", "clear", "blocks", str(path), "-o", str(out), "--json"]
+    )
     assert result.exit_code == 0, result.output
     file_day = json.loads(result.stdout)
     assert [block["begins"] for block in file_day["blocks"]] == ["2", "1"]
@@ -48,7 +50,7 @@ def test_a_file_clears_whole_orders_beside_others(tmp_path: Path) -> None:
             if row["slot"] == slot
         )
         assert net_wh == 0
-    told = CliRunner().invoke(app, ["clear", "blocks", str(path)])
+    told = CliRunner().invoke(app, ["market", "clear", "blocks", str(path)])
     assert "no other choice of blocks gains more" in told.stdout
 
 

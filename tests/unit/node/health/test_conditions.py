@@ -65,7 +65,7 @@ def list_reported(folder, metrics):
     texts = {"message", "remedy"}
     assert web["conditions"] == [{k: c[k] for k in c.keys() - texts} for c in node["conditions"]]
     assert is_well or not web["ok"]
-    findings = call("doctor", folder, "--json").json["findings"]
+    findings = call("validator", "doctor", folder, "--json").json["findings"]
     assert {row["check"]: row["level"] for row in findings if row["area"] == "conditions"} == levels
     site = open_site(folder)
     with closing(site.accounts), connect(site) as client:
@@ -171,7 +171,7 @@ def test_the_files_of_a_stopped_validator_keep_evidence_against_current_validato
 
 def test_doctor_starts_in_a_new_process(tmp_path):
     """The order of its imports differs from that of the tests, and could meet a cycle."""
-    command = [sys.executable, "-m", "gridpact", "doctor", tmp_path]
+    command = [sys.executable, "-m", "gridpact", "validator", "doctor", tmp_path]
     assert subprocess.run(command, capture_output=True, check=False).returncode == 2
 
 
@@ -207,9 +207,14 @@ def test_unusual_bookings_are_reported_until_they_are_acknowledged(tmp_path, mon
         pass_barrier(office.folder)
         assert office.report() == ["unusual-bookings"]
         with office.as_validator():
-            assert call("doctor", office.folder, "--acknowledge", 10**6).code == 2
-            (height,) = re.findall(r"--acknowledge (\d+)", call("doctor", office.folder).out)
-            assert "--acknowledge" not in call("doctor", office.folder, "--acknowledge", height).out
+            assert call("validator", "doctor", office.folder, "--acknowledge", 10**6).code == 2
+            (height,) = re.findall(
+                r"--acknowledge (\d+)", call("validator", "doctor", office.folder).out
+            )
+            assert (
+                "--acknowledge"
+                not in call("validator", "doctor", office.folder, "--acknowledge", height).out
+            )
 
 
 def test_the_copy_the_deputy_and_approvals(tmp_path, monkeypatch):
@@ -220,8 +225,10 @@ def test_the_copy_the_deputy_and_approvals(tmp_path, monkeypatch):
         table.write_text(row)
         call("community", "opening", folder, table, "--date", "2026-10-01")
     assert office.report() == ["stale-copy", "no-deputy", "approval-waiting"]
-    run("approval", "approve", folder, "m1-1", "--key", key_of(folder, 3))
-    number = run("proposal", "new", folder, "--deputy", f"validator-2={DEPUTY.public.hex()}")
+    run("validator", "approval", "approve", folder, "m1-1", "--key", key_of(folder, 3))
+    number = run(
+        "validator", "proposal", "new", folder, "--deputy", f"validator-2={DEPUTY.public.hex()}"
+    )
     approve_by_partners(folder, number.split()[1])
     current = CopyStatus("current", True, None, [], None, 0, "", False, True)
     monkeypatch.setattr(office_conditions, "read_copy_status", lambda *_: current)

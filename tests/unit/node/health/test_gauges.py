@@ -106,7 +106,7 @@ def test_a_proposal_awaits_each_seat_until_it_votes_or_the_proposal_expires(tmp_
 
 @pytest.mark.skipif(shutil.which("promtool") is None, reason="needs promtool of Prometheus")
 def test_promtool_accepts_the_printed_rules_and_their_cases(tmp_path):
-    (tmp_path / "alerts.yml").write_text(call("alerts").out)
+    (tmp_path / "alerts.yml").write_text(call("validator", "alerts").out)
     shutil.copy(CASES, tmp_path)
     for arguments in (["check", "rules", "alerts.yml"], ["test", "rules", CASES.name]):
         command = ["promtool", *arguments]

@@ -124,10 +124,12 @@ def test_accepting_again_restores_the_keys_that_an_earlier_release_forgot(tmp_pa
     first, second = folders.rotate(), folders.rotate()
     (folders.peer / ROTATIONS).unlink()
     assert not folders.counts(2, commit(0, 1))
-    assert call("signer", "rotate", folders.owner, "--again", "-o", statement).code == 0
+    assert (
+        call("validator", "signer", "rotate", folders.owner, "--again", "-o", statement).code == 0
+    )
     assert msgspec.json.decode(statement.read_bytes(), type=Rotation) == second
     for _ in range(2):
-        assert call("signer", "accept", folders.peer, statement).code == 0
+        assert call("validator", "signer", "accept", folders.peer, statement).code == 0
     accept_rotation(folders.peer, first)
     assert all(folders.counts(number, commit(0, 1)) for number in (1, 2, 3))
     assert folders.open_roster().list_keys()[OWNER] == second.new_public

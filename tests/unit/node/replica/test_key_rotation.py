@@ -78,7 +78,7 @@ def test_every_proof_verifies_from_the_genesis_alone(network, tmp_path, name):
         heights = range(1, store.height())
     assert len(heights) >= 6
     for height in heights:
-        assert call("prove", ledger, "--decision", height, "-o", proof).code == 0
+        assert call("ledger", "prove", ledger, "--decision", height, "-o", proof).code == 0
         assert call("verify", proof, "--validators", genesis).code == 0
 
 
@@ -116,8 +116,8 @@ def test_a_copy_from_before_its_own_rotation_says_that_it_lacks_the_key(network,
 def test_a_statement_cannot_replace_a_key_on_the_ledger(network, tmp_path):
     statement = tmp_path / "rotation.json"
     folder = shutil.copytree(network.homes["f4"] / SIGNER, tmp_path / "stolen")
-    assert call("signer", "rotate", folder, "-o", statement).code == 0
-    assert call("signer", "accept", network.homes["f2"], statement).code == 2
+    assert call("validator", "signer", "rotate", folder, "-o", statement).code == 0
+    assert call("validator", "signer", "accept", network.homes["f2"], statement).code == 2
 
 
 @cases("engine", ["raft", "improved-pbft", "ea-dpos"], ["weighted-raft", "sdbft", "score-dpos"])

@@ -211,10 +211,10 @@ def test_proofs_verify_from_the_genesis_alone(network, tmp_path, name, is_restor
         heights = range(store.base().height if is_restored else 1, store.height())
     assert len(heights) > 3
     assert (
-        "later snapshot" in call("prove", ledger, "--decision", 1, "-o", proof).err
+        "later snapshot" in call("ledger", "prove", ledger, "--decision", 1, "-o", proof).err
     ) == is_restored
     for height in heights:
-        assert call("prove", ledger, "--decision", height, "-o", proof).code == 0
+        assert call("ledger", "prove", ledger, "--decision", height, "-o", proof).code == 0
         assert call("verify", proof, "--validators", genesis).code == 0
     assert call("verify", proof, "--validators", network.homes["f1"]).code == 0
 

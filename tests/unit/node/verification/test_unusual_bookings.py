@@ -63,12 +63,12 @@ def test_the_audit_names_a_large_payout_and_a_node_s_document(tmp_path, monkeypa
         search = BookingSearch(view.genesis)
         assert search.update(view.store) == []
     pass_barrier(folder)
-    listed = json.loads(run("audit", folder / LEDGER, "--json"))["unusual_bookings"]
+    listed = json.loads(run("ledger", "audit", folder / LEDGER, "--json"))["unusual_bookings"]
     assert [(item["member"], item["amount_nano"], item["reasons"]) for item in listed] == [
         ("m2", -1_000_000 * UNIT, ["above_limit"]),
         ("m1", -5 * UNIT, ["node_key"]),
     ]
-    assert "2 unusual bookings" in run("audit", folder / LEDGER)
+    assert "2 unusual bookings" in run("ledger", "audit", folder / LEDGER)
     with read_ledger(folder / LEDGER) as view:
         assert [item.member for item in search.update(view.store)] == ["m2", "m1"]
         assert len(search.update(view.store)) == 2

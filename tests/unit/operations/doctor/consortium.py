@@ -140,7 +140,7 @@ class Consortium:
 
 def examine(folder: Path, *checks: str) -> list[str]:
     """Run the doctor, and return the problems of these checks, or of all but the real clock's."""
-    outcome = call("doctor", folder, "--json")
+    outcome = call("validator", "doctor", folder, "--json")
     findings = outcome.json["findings"]
     has_error = any(finding["level"] == "error" for finding in findings)
     assert (outcome.code, outcome.json["ok"]) == (int(has_error), not has_error)

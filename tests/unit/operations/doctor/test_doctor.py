@@ -274,7 +274,7 @@ def test_the_remedy_for_readable_keys_works(net):
     for name in ("link.key", "duty-key.json"):
         (net.home / name).chmod(0o644)
     assert matches(examine(net.home, "permissions"), r"link.key \(mode 644\), duty-key.json")
-    paths = re.search("`chmod 600 (.*)`", call("doctor", net.home).out)[1]
+    paths = re.search("`chmod 600 (.*)`", call("validator", "doctor", net.home).out)[1]
     for path in paths.split():
         (net.parent / path).chmod(0o600)
     assert examine(net.home, "permissions", "certificate", "duty-key") == []
@@ -289,7 +289,7 @@ def test_the_loss_of_the_standby_is_announced_and_then_reported(net):
     change = governance.changes(roles=[RoleChange(OWN, int(Role.PRICE_AUTHORITY), 0)])
     assert examine(net.home, "standby") == []
     net.propose(change)
-    assert "it leaves no standby" in run("proposal", "list", net.home)
+    assert "it leaves no standby" in run("validator", "proposal", "list", net.home)
     net.adopt(change)
     assert matches(examine(net.home, "standby"), "There is no standby")
 
@@ -336,7 +336,7 @@ def test_days_left_follow_from_the_growth(net, age_days, level):
 
 def test_blocks_without_a_date_give_no_growth(net):
     net.propose(A_CHANGE, 1)
-    assert "The growth is unknown" in call("doctor", net.home).out
+    assert "The growth is unknown" in call("validator", "doctor", net.home).out
 
 
 def test_too_little_free_space(net, monkeypatch):
@@ -390,14 +390,14 @@ def test_a_cometbft_validator_with_another_node_key(tmp_path, monkeypatch):
 def test_an_embedded_community_and_a_wrong_folder(tmp_path, monkeypatch):
     monkeypatch.setattr(disk, "FREE_BYTES_MIN", 0)
     assert examine(init(tmp_path)) == []
-    outcome = call("doctor", tmp_path / "nothing")
+    outcome = call("validator", "doctor", tmp_path / "nothing")
     assert (outcome.code, outcome.out) == (2, "")
     monkeypatch.setattr(os, "access", lambda _path, mode: not mode & os.W_OK)  # root may write
-    assert "run the command as the user" in call("doctor", tmp_path / "c").err
+    assert "run the command as the user" in call("validator", "doctor", tmp_path / "c").err
 
 
 def test_the_text_fits_a_narrow_terminal_except_for_commands(net, monkeypatch):
     monkeypatch.setenv("COLUMNS", "50")
-    lines = call("doctor", net.home).out.splitlines()
+    lines = call("validator", "doctor", net.home).out.splitlines()
     assert max(len(line) for line in lines if "`" not in line) <= 50
     assert any(f"`gridpact node {net.home}`" in line for line in lines)

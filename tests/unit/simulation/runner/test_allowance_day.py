@@ -103,17 +103,21 @@ def test_a_statement_is_proved_and_verified_offline(village: Village, tmp_path: 
         return call("verify", file, "--root", village.result.ledger.record_hash, "--json")
 
     file = tmp_path / "ada.proof"
-    written = call("allowances", village.folder, "--member", "home-0", "--cycle", 1, "-o", file)
+    written = call(
+        "ledger", "allowances", village.folder, "--member", "home-0", "--cycle", 1, "-o", file
+    )
     assert written.code == 0
     proved = verify_file(file).json
     assert proved["key"] == "allowance-statement/home-0/trading/1"
-    shown = call("allowances", village.folder, "--member", "home-0", "--json").json["entries"]
+    shown = call("ledger", "allowances", village.folder, "--member", "home-0", "--json").json[
+        "entries"
+    ]
     assert proved["value"] == shown[proved["key"]]
     words = call("verify", file, "--root", village.result.ledger.record_hash).out
     assert "allowances of home-0, scheme trading, cycle 1:" in words
 
     other = tmp_path / "other.proof"
-    call("allowances", village.folder, "--member", "home-0", "--cycle", 2, "-o", other)
+    call("ledger", "allowances", village.folder, "--member", "home-0", "--cycle", 2, "-o", other)
     mixed = json.loads(file.read_text())
     mixed["state"]["value"] = json.loads(other.read_text())["state"]["value"]
     other.write_text(json.dumps(mixed))
@@ -121,16 +125,17 @@ def test_a_statement_is_proved_and_verified_offline(village: Village, tmp_path: 
 
 
 def test_command_lists_cycles_and_rejects_unknown_members(village: Village) -> None:
-    listed = call("allowances", village.folder)
+    listed = call("ledger", "allowances", village.folder)
     assert listed.code == 0
     assert [line.split()[:2] for line in listed.out.splitlines()[1:]] == [
         ["trading", "1"],
         ["trading", "2"],
     ]
     assert (
-        "no allowance of 'nobody'" in call("allowances", village.folder, "--member", "nobody").err
+        "no allowance of 'nobody'"
+        in call("ledger", "allowances", village.folder, "--member", "nobody").err
     )
-    assert "add --member" in call("allowances", village.folder, "-o", "x").err
+    assert "add --member" in call("ledger", "allowances", village.folder, "-o", "x").err
 
 
 def test_command_shows_the_current_debt_of_a_member(village: Village) -> None:
@@ -141,7 +146,7 @@ def test_command_shows_the_current_debt_of_a_member(village: Village) -> None:
         for statement in village.result.allowance_statements
         if statement.cycle == last and statement.missing
     )
-    shown = call("allowances", village.folder, "--member", short.participant_id).out
+    shown = call("ledger", "allowances", village.folder, "--member", short.participant_id).out
     assert shown.splitlines()[-1].split() == ["owed", "from", "before", str(short.missing)]
 
 

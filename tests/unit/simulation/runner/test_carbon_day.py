@@ -371,7 +371,7 @@ def test_command_line_proves_and_retraces_carbon(files: Path) -> None:
     root = summary["ledger"]["record_hash"]
     assert summary["carbon"]["residual_ug"] == 0
     proof = files / "carbon.proof"
-    assert call("prove", files / "out", "--carbon", "home-1", "-o", proof).code == 0
+    assert call("ledger", "prove", files / "out", "--carbon", "home-1", "-o", proof).code == 0
     proved = call("verify", proof, "--root", root)
     assert proved.code == 0
     assert "carbon/home-1/2024-03-09" in proved.out
@@ -382,9 +382,9 @@ def test_command_line_proves_and_retraces_carbon(files: Path) -> None:
     assert as_json["value"]["load_ug"] == sum(
         line["physical"]["load_ug"] for line in as_json["lines"]
     )
-    audit = call("audit", files / "out", "--scenario", files / "small.toml", "--json")
+    audit = call("ledger", "audit", files / "out", "--scenario", files / "small.toml", "--json")
     assert audit.json["carbon_traced_again"] == {"slots": 24, "largest_ug": 0}
-    words = call("audit", files / "out", "--scenario", files / "small.toml").out
+    words = call("ledger", "audit", files / "out", "--scenario", files / "small.toml").out
     assert "carbon traced again in 24 slots, at most 0 ug apart" in words
 
 
@@ -407,7 +407,9 @@ def test_time_varying_import_intensity_applies_per_slot(files: Path) -> None:
 def test_invalid_proof_requests_are_rejected(
     files: Path, arguments: tuple[str, ...], said: str
 ) -> None:
-    done: CommandResult = call("prove", files / "out", *arguments, "-o", files / "none.proof")
+    done: CommandResult = call(
+        "ledger", "prove", files / "out", *arguments, "-o", files / "none.proof"
+    )
     assert done.code == 2
     assert said in done.err
     assert not (files / "none.proof").exists()

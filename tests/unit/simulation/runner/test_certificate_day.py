@@ -58,7 +58,7 @@ def test_each_certificate_names_the_trade_on_both_bills(
     received, transferred, own = Exchanged(), Exchanged(), 0
     for home in HOMES:
         file = tmp_path / f"{home}.csv"
-        assert call("certificates", "export", home, run, "-o", file).code == 0
+        assert call("ledger", "certificates", "export", home, run, "-o", file).code == 0
         for row in csv.DictReader(file.read_text().splitlines()):
             start_s = int(datetime.fromisoformat(row["production_starting_interval"]).timestamp())
             producer = f"home-{row['device_id'].partition('.')[2]}"
@@ -87,9 +87,9 @@ def test_run_reports_the_premiums_paid(tmp_path: Path) -> None:
     premiums = billed_energy(tmp_path / "run" / "ledger", LineKind.PREMIUM, "credit/")
     paid_wh = sum(energy_wh for (home, *_), energy_wh in premiums.items() if home == "home-0")
     assert paid_nano == 20_000 * paid_wh
-    assert call("audit", tmp_path / "run").code == 0
+    assert call("ledger", "audit", tmp_path / "run").code == 0
     proof, root = tmp_path / "use.proof", outcome.json["ledger"]["record_hash"]
-    assert call("prove", tmp_path / "run", "--use", "home-0", "-o", proof).code == 0
+    assert call("ledger", "prove", tmp_path / "run", "--use", "home-0", "-o", proof).code == 0
     output = call("verify", proof, "--root", root).out
     assert re.search(r"\d+ Wh of pv\.3 \(pv-rooftop\), certificates 0-\d+, trade \d+", output), (
         output

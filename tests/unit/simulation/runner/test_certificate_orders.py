@@ -66,4 +66,4 @@ def test_spare_certificates_are_sold_on_the_order_book(tmp_path: Path) -> None:
         assert ("sold earned you" in page, "bought cost you" in page) == (nano > 0, nano < 0)
     assert not any(isinstance(value, GoodsOrders) for value in values)
     assert not any(isinstance(value, Account) and value.escrow_nano for value in values)
-    assert call("audit", out).code == 0
+    assert call("ledger", "audit", out).code == 0

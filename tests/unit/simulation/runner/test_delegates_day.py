@@ -80,10 +80,10 @@ def test_a_score_is_exported_audited_and_erased(
 ) -> None:
     ledger = shutil.copytree(run[1], tmp_path / "ledger")
     assert "composite/farm/r" in str(export_participant(ledger, "farm")["scores"])
-    assert call("audit", ledger).code == 0
-    assert call("forget", "farm", ledger, "--seed", 1).code == 0
+    assert call("ledger", "audit", ledger).code == 0
+    assert call("ledger", "forget", "farm", ledger, "--seed", 1).code == 0
     assert export_participant(ledger, "farm")["scores"] == []
-    assert call("audit", ledger).code == 0
+    assert call("ledger", "audit", ledger).code == 0
 
 
 def test_only_a_days_delegates_sign_its_blocks(run: tuple[RunResult, Path], tmp_path: Path) -> None:

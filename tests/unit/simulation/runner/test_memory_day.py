@@ -66,7 +66,10 @@ def test_operations_that_need_a_ledger_are_rejected_with_a_remedy(tmp_path: Path
             ask()
     assert "no ledger" in repr(run)
     assert not (out / "ledger").exists()
-    for command in (("audit", out), ("prove", out, "--bill", "home-1", "-o", tmp_path / "proof")):
+    for command in (
+        ("ledger", "audit", out),
+        ("ledger", "prove", out, "--bill", "home-1", "-o", tmp_path / "proof"),
+    ):
         refused = call(*command)
         assert refused.code == 2
         assert "holds no ledger" in refused.err

@@ -63,7 +63,7 @@ def run(folder: Path, participants: str) -> CommandResult:
     )
     assert outcome.code == 0, outcome.err
     assert (outcome.json["energy_residual_wh"], outcome.json["money_residual_nano"]) == (0, 0)
-    assert call("audit", folder / "run").code == 0
+    assert call("ledger", "audit", folder / "run").code == 0
     return outcome
 
 
@@ -85,7 +85,7 @@ def test_wind_is_certified_as_wind(tmp_path: Path) -> None:
     _netting, remark = ran.json["remarks"]
     assert "ada" in remark
     file = tmp_path / "mill.csv"
-    assert call("certificates", "export", "ada", tmp_path / "run", "-o", file).code == 0
+    assert call("ledger", "certificates", "export", "ada", tmp_path / "run", "-o", file).code == 0
     rows = list(csv.DictReader(file.read_text().splitlines()))
     assert {row["energy_source"] for row in rows} == {"wind"}
     assert {row["device_production_start_date"] for row in rows} == {"2011-09-30"}
@@ -108,7 +108,7 @@ def test_self_consumed_pv_is_certified_by_the_plant_meter(tmp_path: Path) -> Non
     assert technologies(ran)["pv-rooftop"] == sum(map(sun_wh, range(24)))
     assert ran.json["certificates"]["used_wh"] == 24 * (LOAD_WH + 10)
     file = tmp_path / "ada.csv"
-    assert call("certificates", "export", "ada", tmp_path / "run", "-o", file).code == 0
+    assert call("ledger", "certificates", "export", "ada", tmp_path / "run", "-o", file).code == 0
     own = [row for row in csv.DictReader(file.read_text().splitlines()) if "pv" in row["device_id"]]
     assert {row["device_production_start_date"] for row in own} == {""}
 

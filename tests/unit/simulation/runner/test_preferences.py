@@ -24,7 +24,7 @@ def run(folder: Path, market: str, prefers: str) -> Any:
     )
     ran = call("run", scenario, "--market", market, "--out", folder / "run", "--json")
     assert ran.code == 0, ran.err
-    assert call("audit", folder / "run").code == 0
+    assert call("ledger", "audit", folder / "run").code == 0
     return ran.json
 
 

@@ -12,23 +12,23 @@ from tests.unit.energy.carbon.io.test_solved_flow import FLOW, flow_with, write_
 
 def test_a_job_and_its_audit(tmp_path: Path) -> None:
     out = tmp_path / "traced"
-    done = call("outsource", write_flow(tmp_path, FLOW), "--out", out)
+    done = call("market", "outsource", write_flow(tmp_path, FLOW), "--out", out)
     assert done.code == 0, done.err
     assert "sum of all accounts 0.00 EUR" in done.out
     assert ["grid", "cloud-1", "1.00"] in [line.split() for line in done.out.splitlines()]
     assert "nano" not in done.out.replace(str(out), "")
     assert "done    nothing" in done.out
-    audit = call("audit", out)
+    audit = call("ledger", "audit", out)
     assert audit.code == 0
     assert "audit ok" in audit.out
     proof = tmp_path / "job.proof"
-    proved = call("prove", out, "--state", "traced/grid-company/1", "-o", proof)
+    proved = call("ledger", "prove", out, "--state", "traced/grid-company/1", "-o", proof)
     root = proved.out.split("--root ")[1].split()[0]
     verified = call("verify", proof, "--root", root, "--json")
     assert verified.json["value"]["payments"] == [
         {"payer": "grid", "payee": f"cloud-{i}", "amount_nano": 10**9} for i in (1, 2)
     ]
-    again = call("outsource", write_flow(tmp_path, FLOW), "--out", out)
+    again = call("market", "outsource", write_flow(tmp_path, FLOW), "--out", out)
     assert again.code == 2
     assert "is not empty" in again.err
 
@@ -37,7 +37,7 @@ def test_json(tmp_path: Path) -> None:
     out = tmp_path / "traced"
     flow = write_flow(tmp_path, FLOW)
     options = ("--providers", "zeros,honest", "--mode", "residual", "--substations", "1")
-    done = call("outsource", flow, *options, "--out", out, "--json")
+    done = call("market", "outsource", flow, *options, "--out", out, "--json")
     assert done.code == 0, done.err
     report = done.json
     assert [run["right"] for run in report["runs"]] == [False, True]
@@ -49,7 +49,7 @@ def test_json(tmp_path: Path) -> None:
 def test_everything_that_is_wrong_is_said_at_once(tmp_path: Path) -> None:
     flow = write_flow(tmp_path, FLOW)
     options = ("--providers", "honest,lazy", "--mode", "triple", "--fee", "-1", "--timeout", "0")
-    done = call("outsource", flow, *options)
+    done = call("market", "outsource", flow, *options)
     assert done.code == 2
     assert [line.split(":")[1] for line in done.err.splitlines()] == [
         *(" --providers", " --mode", " --fee", " --timeout")
@@ -68,28 +68,30 @@ def test_a_child_engine_must_exist_and_have_chains(
     tmp_path: Path, options: tuple[str, ...]
 ) -> None:
     out = tmp_path / "traced"
-    done = call("outsource", write_flow(tmp_path, FLOW), *options, "--out", out)
+    done = call("market", "outsource", write_flow(tmp_path, FLOW), *options, "--out", out)
     assert (done.code, out.exists()) == (2, False)
     assert [line.split(":")[1] for line in done.err.splitlines()] == [" --child-engine"]
 
 
 def test_more_substations_than_buses(tmp_path: Path) -> None:
     out = tmp_path / "traced"
-    done = call("outsource", write_flow(tmp_path, FLOW), "--substations", "4", "--out", out)
+    done = call(
+        "market", "outsource", write_flow(tmp_path, FLOW), "--substations", "4", "--out", out
+    )
     assert (done.code, out.exists()) == (2, False)
     assert "allowed: 1 to 3" in done.err
 
 
 def test_an_interval_is_no_intensity(tmp_path: Path) -> None:
     flow = flow_with("sources.0.t_per_mwh", [0.3, 0.5])
-    done = call("outsource", write_flow(tmp_path, flow), "--out", tmp_path / "traced")
+    done = call("market", "outsource", write_flow(tmp_path, flow), "--out", tmp_path / "traced")
     assert done.code == 2
     assert "source grid" in done.err
 
 
 def test_of_several_snapshots_none_is_chosen(tmp_path: Path) -> None:
     series = lines(tmp_path, [snapshot(0, 0.5, 0.0), snapshot(1, 0.5, 0.0)])
-    done = call("outsource", series, "--out", tmp_path / "traced")
+    done = call("market", "outsource", series, "--out", tmp_path / "traced")
     assert done.code == 2
     assert "has several snapshots, but a job traces one" in done.err
     assert not (tmp_path / "traced").exists()

@@ -32,7 +32,9 @@ def folder(tmp_path: Path) -> Path:
 
 @pytest.mark.parametrize("method", ["greedy", "optimal"])
 def test_paths_and_what_the_lines_cannot_carry(folder: Path, method: str) -> None:
-    done = call("route", "csv:grid", "trades.csv", "--method", method, "--json", cwd=folder)
+    done = call(
+        "market", "route", "csv:grid", "trades.csv", "--method", method, "--json", cwd=folder
+    )
     assert done.code == 0, done.err
     report = done.json
     first, second, third = report["paths"]
@@ -45,34 +47,38 @@ def test_paths_and_what_the_lines_cannot_carry(folder: Path, method: str) -> Non
     assert 5_000 < third["energy_wh"] <= 5_196
     assert report["loading_max_branch"] == "lane"
     assert report["loading_max_percent"] == pytest.approx(100, abs=1)
-    words = call("route", "csv:grid", "trades.csv", "--method", method, cwd=folder)
+    words = call("market", "route", "csv:grid", "trades.csv", "--method", method, cwd=folder)
     assert "south > north" in words.out
     assert f"trade 2: {left['energy_wh']} Wh cannot be delivered: lane" in words.out
     assert report["queue_hash"] in words.out
 
 
 def test_an_outage_leaves_a_bus_without_supply(folder: Path) -> None:
-    done = call("route", "csv:grid", "trades.csv", "--outage", "south", "--json", cwd=folder)
+    done = call(
+        "market", "route", "csv:grid", "trades.csv", "--outage", "south", "--json", cwd=folder
+    )
     assert done.code == 0, done.err
     assert [path["trade"] for path in done.json["paths"]] == [1]
     assert {trade["bound_by"] for trade in done.json["undelivered"]} == {"farm"}
-    words = call("route", "csv:grid", "trades.csv", "--outage", "south", cwd=folder)
+    words = call("market", "route", "csv:grid", "trades.csv", "--outage", "south", cwd=folder)
     assert "trade 0: 3000 Wh cannot be delivered: farm has no path to an external grid" in words.out
 
 
 @pytest.mark.parametrize("sign", [";", "\t"])
 def test_files_of_spreadsheets_that_write_decimal_commas(folder: Path, sign: str) -> None:
-    usual = call("route", "csv:grid", "trades.csv", "--json", cwd=folder)
+    usual = call("market", "route", "csv:grid", "trades.csv", "--json", cwd=folder)
     for path in folder.rglob("*.csv"):
         text = path.read_text(encoding="utf-8")
         path.write_text(text.replace(",", sign).replace(".", ","), encoding="utf-8")
-    assert call("route", "csv:grid", "trades.csv", "--json", cwd=folder).json == usual.json
+    assert (
+        call("market", "route", "csv:grid", "trades.csv", "--json", cwd=folder).json == usual.json
+    )
 
 
 def test_everything_wrong_with_the_file_is_said_at_once(folder: Path) -> None:
     rows = "0,farm,mil,3000\n0,farm,mill,-1\nx,,mill,1.5\n"
     (folder / "trades.csv").write_text(HEADER + rows, encoding="utf-8")
-    done = call("route", "csv:grid", "trades.csv", cwd=folder)
+    done = call("market", "route", "csv:grid", "trades.csv", cwd=folder)
     assert done.code == 2
     for words in (
         "trades.csv:2: buyer_bus 'mil' is not in the network; did you mean 'mill'?",
@@ -95,6 +101,6 @@ def test_everything_wrong_with_the_file_is_said_at_once(folder: Path) -> None:
     ],
 )
 def test_refusals(folder: Path, arguments: list[str], words: str) -> None:
-    done = call("route", "csv:grid", *arguments, cwd=folder)
+    done = call("market", "route", "csv:grid", *arguments, cwd=folder)
     assert done.code == 2
     assert words in done.err

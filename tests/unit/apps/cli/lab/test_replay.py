@@ -25,7 +25,7 @@ def home(tmp_path: Path) -> Path:
 
 
 def call(*words: object) -> tuple[int, str]:
-    result = CliRunner().invoke(app, ["replay", *map(str, words)])
+    result = CliRunner().invoke(app, ["lab", "replay", *map(str, words)])
     if isinstance(result.exception, InputError):
         raise result.exception
     return result.exit_code, result.stdout

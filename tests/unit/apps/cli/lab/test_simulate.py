@@ -22,7 +22,7 @@ KEYS = {
 
 
 def test_a_sound_protocol() -> None:
-    result = CliRunner().invoke(app, ["simulate", "raft", "--seeds", "0:3", "--json"])
+    result = CliRunner().invoke(app, ["lab", "consensus", "raft", "--seeds", "0:3", "--json"])
     assert result.exit_code == 0
     facts = json.loads(result.stdout)
     assert not KEYS - facts.keys()
@@ -85,6 +85,6 @@ def test_the_paper_decides_two_blocks_in_some_order() -> None:
     ],
 )
 def test_bad_requests_are_named(words: list[str], problem: str) -> None:
-    result = CliRunner().invoke(app, ["simulate", *words])
+    result = CliRunner().invoke(app, ["lab", "consensus", *words])
     assert isinstance(result.exception, InputError)
     assert problem in str(result.exception)

@@ -40,7 +40,7 @@ def settle_files(
     paths = folder / "contracts.csv", folder / "meters.csv"
     for path, text in zip(paths, (contracts, meters), strict=True):
         path.write_text(text, encoding="utf-8")
-    return call("clear", "bilateral", paths[0], "--readings", paths[1], *PAPER, *options)
+    return call("market", "clear", "bilateral", paths[0], "--readings", paths[1], *PAPER, *options)
 
 
 def totals(done: CommandResult) -> dict[str, int]:
@@ -278,30 +278,30 @@ class WrittenDeals(DealBench):
 
 def test_open_offers_are_listed_the_best_price_first(tmp_path: Path) -> None:
     bench = WrittenDeals(tmp_path / "ledger")
-    assert call("offers", tmp_path).out == "there are no open offers\n"
+    assert call("ledger", "offers", tmp_path).out == "there are no open offers\n"
     bench.accept(contract_offer(bench, "sol", 3_000, slots=2))
     bench.accept(contract_offer(bench, "bea", 1_500, side=Side.BID, price=500_000))
     bench.accept(contract_offer(bench, "bea", 2_000, price=450_000))
     bench.store.close()
-    done = call("offers", tmp_path, "--time-zone", "Europe/Vienna")
+    done = call("ledger", "offers", tmp_path, "--time-zone", "Europe/Vienna")
     assert done.code == 0, done.err
     assert [line.split()[2:] for line in done.out.splitlines()[1:]] == [
         ["1", "bea", "buy", "1.5", "0.50"],
         ["1", "bea", "sell", "2.0", "0.45"],
         ["2", "sol", "sell", "3.0", "0.55"],
     ]
-    report = call("offers", tmp_path, "--json").json
+    report = call("ledger", "offers", tmp_path, "--json").json
     assert (report["currency"], [offer["nonce"] for offer in report["offers"]]) == (
         "EUR",
         [1, 2, 1],
     )
-    assert "--time-zone" in call("offers", tmp_path, "--time-zone", "Mars").err
+    assert "--time-zone" in call("ledger", "offers", tmp_path, "--time-zone", "Mars").err
 
 
 def check_corrected_bill_proof(run: Path, folder: Path) -> None:
     """The proof of a bill changed by damages points to its credit note, which is provable."""
     proof = folder / "bill.proof"
-    proved = call("prove", run / "ledger", "--bill", "home-1", "-o", proof).out
+    proved = call("ledger", "prove", run / "ledger", "--bill", "home-1", "-o", proof).out
     _, check, changed, command = proved.splitlines()
     assert "but a credit note has since changed it: " in changed
     due = changed.rpartition(" changed it: ")[2]
@@ -335,19 +335,19 @@ def test_two_days_are_traded_by_members_whose_votes_follow_their_conduct(tmp_pat
     page = (out / "report.html").read_text("utf-8")
     assert "Defaults and penalties" in page
     assert "Offers and their outcomes" in page
-    assert call("audit", out / "ledger").code == 0
+    assert call("ledger", "audit", out / "ledger").code == 0
     check_corrected_bill_proof(out, tmp_path)
-    done = call("export", "home-4", out / "ledger", "-o", tmp_path / "home-4.json")
+    done = call("ledger", "export", "home-4", out / "ledger", "-o", tmp_path / "home-4.json")
     assert done.code == 0, done.err
     personal = json.loads((tmp_path / "home-4.json").read_text("utf-8"))
     assert [row["key"] for row in personal["scores"]] == ["score/home-4/local"]
-    done = call("forget", "home-4", out / "ledger", "--seed", 7)
+    done = call("ledger", "forget", "home-4", out / "ledger", "--seed", 7)
     assert done.code == 0, done.err
     with closing(sqlite3.connect(out / "ledger" / "ledger.sqlite")) as store, store:
         payloads = [sealed for (sealed,) in store.execute("SELECT sealed FROM private_payloads")]
     assert payloads
     assert not any(b"home-4" in sealed for sealed in payloads), "others' contracts name it"
-    assert call("audit", out / "ledger").code == 0
+    assert call("ledger", "audit", out / "ledger").code == 0
 
 
 def test_members_whose_plants_are_registered_stay_within_them(tmp_path: Path) -> None:

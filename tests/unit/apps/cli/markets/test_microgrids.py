@@ -39,7 +39,7 @@ def test_a_day_is_traded_settled_and_audited(two_slots: Path, tmp_path: Path) ->
     transfers = [row["transfer_nano"] for row in report["microgrids"].values()]
     assert sum(transfers) == 0
     assert transfers[0] < 0 < transfers[1], "MG1 buys, MG2 sells"
-    audit = call("audit", out / "ledger")
+    audit = call("ledger", "audit", out / "ledger")
     assert audit.code == 0, audit.out + audit.err
     assert report["market_state_root"] in audit.out
     assert {"bills.csv", "slots.csv", "report.md", "tables"} < {path.name for path in out.iterdir()}
@@ -89,14 +89,14 @@ def test_bad_arguments_are_named_and_nothing_is_written(
 
 def test_one_window_with_its_proof(tmp_path: Path) -> None:
     place = tmp_path / "proof"
-    done = call("clear", "microgrid", "-o", place, "--json")
+    done = call("market", "clear", "microgrid", "-o", place, "--json")
     assert done.code == 0, done.err
     assert done.json["surplus"] == pytest.approx(9102.1261, abs=0.01)
     assert done.json["certificate"]["verdict"] == "ACCEPTED"
     assert place.stat().st_size == done.json["certificate"]["bytes"]
     gains = [row["gain"] for row in done.json["microgrids"].values()]
     assert gains == pytest.approx([2275.5315] * 4, abs=0.01)
-    assert "surplus 37.57 EUR" in call("clear", "microgrid", "rural-quarters").out
-    shown = call("clear", "microgrid", "rural-quarters-v1")
+    assert "surplus 37.57 EUR" in call("market", "clear", "microgrid", "rural-quarters").out
+    shown = call("market", "clear", "microgrid", "rural-quarters-v1")
     assert "surplus 28.59 EUR" in shown.out
     assert "ACCEPTED" in shown.out

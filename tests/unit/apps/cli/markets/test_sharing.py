@@ -27,7 +27,15 @@ def meters(tmp_path: Path) -> Path:
 
 def test_shares_leave_a_surplus(meters: Path, tmp_path: Path) -> None:
     done = call(
-        "clear", "sharing", meters, "--key", "static", "--terms", tmp_path / "terms.csv", "--json"
+        "market",
+        "clear",
+        "sharing",
+        meters,
+        "--key",
+        "static",
+        "--terms",
+        tmp_path / "terms.csv",
+        "--json",
     )
     assert done.code == 0
     by_meter = done.json["meters"]
@@ -38,7 +46,7 @@ def test_shares_leave_a_surplus(meters: Path, tmp_path: Path) -> None:
 def test_people_read_kwh(meters: Path) -> None:
     with meters.open("a") as file:
         file.write("2024-06-01 12:15,ada,0,0\n")
-    lines = call("clear", "sharing", meters).out.splitlines()
+    lines = call("market", "clear", "sharing", meters).out.splitlines()
     assert lines[1].split() == ["ada", "6.0", "6.0", "100.0", "%", "0.0", "0.0"]
     assert lines[-1] == "energy was shared in 1 interval of 2"
     assert lines[-2].split() == ["all", "10.0", "10.0", "100.0", "%", "10.0", "0.0"]
@@ -46,13 +54,13 @@ def test_people_read_kwh(meters: Path) -> None:
 
 def test_differences_fail_the_check(meters: Path, tmp_path: Path) -> None:
     allocated = tmp_path / "allocated.csv"
-    assert call("clear", "sharing", meters, "-o", allocated).code == 0
-    assert call("clear", "sharing", meters, "--against", allocated).code == 0
+    assert call("market", "clear", "sharing", meters, "-o", allocated).code == 0
+    assert call("market", "clear", "sharing", meters, "--against", allocated).code == 0
     allocated.write_text(allocated.read_text().replace("ada,6000,6000", "ada,6000,5990"))
-    done = call("clear", "sharing", meters, "--against", allocated)
+    done = call("market", "clear", "sharing", meters, "--against", allocated)
     assert done.code == 1
     assert done.out.splitlines()[-2].split("  ")[-1] == "5990 Wh"
-    as_json = call("clear", "sharing", meters, "--against", allocated, "--json").json
+    as_json = call("market", "clear", "sharing", meters, "--against", allocated, "--json").json
     assert as_json["differences"] == [
         {
             "start": "2024-06-01 12:00",
@@ -74,14 +82,16 @@ def test_differences_fail_the_check(meters: Path, tmp_path: Path) -> None:
     ],
 )
 def test_wrong_arguments_are_named(meters: Path, arguments: tuple[str, str], words: str) -> None:
-    done = call("clear", "sharing", meters, *arguments)
+    done = call("market", "clear", "sharing", meters, *arguments)
     assert done.code == 2
     assert words in done.err
 
 
 def test_terms_name_every_meter_and_no_more_than_the_whole(meters: Path, tmp_path: Path) -> None:
     (tmp_path / "terms.csv").write_text("meter,share_percent\nada,90\nben,30\n")
-    done = call("clear", "sharing", meters, "--key", "static", "--terms", tmp_path / "terms.csv")
+    done = call(
+        "market", "clear", "sharing", meters, "--key", "static", "--terms", tmp_path / "terms.csv"
+    )
     assert done.code == 2
     assert "sum to 1200000 ppm" in done.err
     assert "has no row for cyd" in done.err

@@ -26,7 +26,7 @@ from gridpact.node.verification.audit import AuditReport
 
 @pytest.fixture(scope="module")
 def root(finished_run: Run) -> str:
-    audit = call("audit", finished_run.folder, "--json").json
+    audit = call("ledger", "audit", finished_run.folder, "--json").json
     assert audit["ok"]
     return str(audit["record_hash"])
 
@@ -34,13 +34,13 @@ def root(finished_run: Run) -> str:
 @pytest.fixture(scope="module")
 def bill(finished_run: Run, tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("proof") / "bill.proof"
-    assert call("prove", finished_run.folder, "--bill", "home-1", "-o", path).code == 0
+    assert call("ledger", "prove", finished_run.folder, "--bill", "home-1", "-o", path).code == 0
     assert path.stat().st_mode & 0o777 == 0o600
     return path
 
 
 def test_audit_replays_everything(finished_run: Run, root: str) -> None:
-    done = call("audit", finished_run.folder, "--root", root, "--json")
+    done = call("ledger", "audit", finished_run.folder, "--root", root, "--json")
     assert done.code == 0
     assert set(done.json) >= {"ok", "height", "transactions", "state_root", "violations"}
     assert done.json["transactions"] == finished_run.summary["ledger"]["transactions"]
@@ -48,18 +48,18 @@ def test_audit_replays_everything(finished_run: Run, root: str) -> None:
 
 
 def test_audit_names_who_wrote_the_ledger(finished_run: Run) -> None:
-    done = call("audit", finished_run.folder)
+    done = call("ledger", "audit", finished_run.folder)
     assert done.out.splitlines()[-1] == f"written by   gridpact {__version__} from block 1"
-    named = call("audit", finished_run.folder, "--json").json["written_by"]
+    named = call("ledger", "audit", finished_run.folder, "--json").json["written_by"]
     assert named == [{"first_height": 1, "version": __version__}]
 
 
 def test_audit_against_another_root_fails(finished_run: Run, root: str) -> None:
     other = root[:-1] + ("0" if root[-1] != "0" else "1")
-    done = call("audit", finished_run.folder, "--root", other, "--json")
+    done = call("ledger", "audit", finished_run.folder, "--root", other, "--json")
     assert (done.code, done.json["ok"]) == (1, False)
     assert f"expected hash {other}" in done.json["violations"][0]
-    done = call("audit", finished_run.folder, "--root", root[:31])
+    done = call("ledger", "audit", finished_run.folder, "--root", root[:31])
     assert (done.code, "or the code on a document" in done.err) == (2, True)
 
 
@@ -69,9 +69,9 @@ def test_audit_names_the_block_of_an_older_record(finished_run: Run, root: str) 
         last, older = store.height(), record_hash(store.record(1))
     told = "expected     hash of block 1; the ledger has since grown by 1 block"
     for text in (older.hex(), code_of(older)):
-        done = call("audit", finished_run.folder, "--root", text)
+        done = call("ledger", "audit", finished_run.folder, "--root", text)
         assert (done.code, done.out.splitlines()[3]) == (0, told)
-    done = call("audit", finished_run.folder, "--root", root)
+    done = call("ledger", "audit", finished_run.folder, "--root", root)
     assert done.out.splitlines()[3] == f"expected     hash of block {last}"
 
 
@@ -83,7 +83,7 @@ def test_audit_finds_a_changed_bill(finished_run: Run, tmp_path: Path) -> None:
             "UPDATE private_state SET value = zeroblob(length(value)) "
             "WHERE key LIKE 'bill/home-1/%'"
         )
-    done = call("audit", copy)
+    done = call("ledger", "audit", copy)
     assert done.code == 1
     assert "bill/home-1" in done.err
 
@@ -95,14 +95,14 @@ def test_audit_shows_the_first_of_many_violations(
         height=9, violations=[f"block {height} differs" for height in range(1, 102)]
     )
     monkeypatch.setattr("gridpact.node.audit_ledger", lambda *_, **__: audit_report)
-    shown = call("audit", tmp_path).err.splitlines()
+    shown = call("ledger", "audit", tmp_path).err.splitlines()
     assert shown[0] == "violation: block 1 differs"
     assert shown[10:] == ["and 91 more; --json has all"]
-    assert len(call("audit", tmp_path, "--json").json["violations"]) == 101
+    assert len(call("ledger", "audit", tmp_path, "--json").json["violations"]) == 101
 
 
 def test_the_last_bill_is_proved_and_its_day_named(finished_run: Run, tmp_path: Path) -> None:
-    asked = ("prove", finished_run.folder, "--bill", "home-1", "-o", tmp_path / "a")
+    asked = ("ledger", "prove", finished_run.folder, "--bill", "home-1", "-o", tmp_path / "a")
     assert "proving 2024-03-09, the last day; choose another with --day" in call(*asked).err
     assert not call(*asked, "--day", "2024-03-09").err
 
@@ -114,7 +114,7 @@ def test_a_missing_option_is_explained(tmp_path: Path) -> None:
 
 
 def test_audit_of_a_folder_without_ledger_is_bad_input(tmp_path: Path) -> None:
-    done = call("audit", tmp_path)
+    done = call("ledger", "audit", tmp_path)
     assert done.code == 2
     assert "no ledger" in done.err
 
@@ -193,7 +193,7 @@ def test_absence_is_proved_and_presence_not_denied(
     finished_run: Run, root: str, tmp_path: Path
 ) -> None:
     path = tmp_path / "absent.proof"
-    call("prove", finished_run.folder, "--state", "bill/nobody/2024-03-09", "-o", path)
+    call("ledger", "prove", finished_run.folder, "--state", "bill/nobody/2024-03-09", "-o", path)
     done = call("verify", path, "--root", root, "--json")
     assert (done.code, done.json["value"]) == (0, None)
     lie = json.loads(path.read_text())
@@ -206,7 +206,7 @@ def test_a_transaction_is_proved_with_its_verdict(finished_run: Run, tmp_path: P
     with closing(sqlite3.connect(finished_run.folder / "ledger" / "ledger.sqlite")) as db, db:
         (transaction,) = db.execute("SELECT id FROM transactions WHERE seq = 40").fetchone()
     path = tmp_path / "tx.proof"
-    done = call("prove", finished_run.folder, "--tx", transaction.hex(), "-o", path)
+    done = call("ledger", "prove", finished_run.folder, "--tx", transaction.hex(), "-o", path)
     root = done.out.split("--root ")[1].split()[0]
     facts = call("verify", path, "--root", root, "--json").json
     assert (facts["transaction"], facts["verdict"]) == (transaction.hex(), "ACCEPTED")
@@ -226,7 +226,7 @@ def test_a_transaction_is_proved_with_its_verdict(finished_run: Run, tmp_path: P
 def test_what_cannot_be_proved_is_bad_input_and_writes_nothing(
     finished_run: Run, tmp_path: Path, arguments: tuple[str, ...]
 ) -> None:
-    done = call("prove", finished_run.folder, *arguments, "-o", tmp_path / "p")
+    done = call("ledger", "prove", finished_run.folder, *arguments, "-o", tmp_path / "p")
     assert done.code == 2
     assert list(tmp_path.iterdir()) == []
 

@@ -44,7 +44,7 @@ def run(finished: Path, tmp_path: Path) -> Path:
 def official(run: Path, form: str) -> Path:
     """Export a member's certificates, and mark them as officially issued."""
     file = run / f"{form}.csv"
-    told = call("certificates", "export", "home-1", run, "--form", form, "-o", file)
+    told = call("ledger", "certificates", "export", "home-1", run, "--form", form, "-o", file)
     assert told.code == 0, told.err
     file.write_text(file.read_text().replace("internal claim", "official").replace("false", "true"))
     return file
@@ -53,16 +53,16 @@ def official(run: Path, form: str) -> Path:
 @pytest.mark.parametrize("form", ["energytag", "eu-go"])
 def test_export_import_and_compare_agree(run: Path, form: str) -> None:
     file = official(run, form)
-    before = call("certificates", "compare", run, file, "--json").json["twice_wh"]
-    done = call("certificates", "import", run, file, "--seed", SEED, "--json").json
+    before = call("ledger", "certificates", "compare", run, file, "--json").json["twice_wh"]
+    done = call("ledger", "certificates", "import", run, file, "--seed", SEED, "--json").json
     assert done["in_force"]
     assert done["devices"] == len(before)
     assert sum(before.values()) == done["withdrawn"] + done["deficit_wh"]
-    after = call("certificates", "compare", run, file, "--json").json["twice_wh"]
+    after = call("ledger", "certificates", "compare", run, file, "--json").json["twice_wh"]
     assert sum(after.values()) == done["deficit_wh"], "what was sold or used stays"
-    again = call("certificates", "import", run, file, "--seed", SEED)
+    again = call("ledger", "certificates", "import", run, file, "--seed", SEED)
     assert (again.code, "nothing new" in again.out) == (0, True)
-    assert call("audit", run).code == 0
+    assert call("ledger", "audit", run).code == 0
 
 
 def test_in_a_real_market_any_issuer_signs(tmp_path: Path) -> None:
@@ -71,9 +71,9 @@ def test_in_a_real_market_any_issuer_signs(tmp_path: Path) -> None:
     report(folder, 29)
     trade(folder, 31, 2)
     file, ledger = tmp_path / "official.csv", folder / LEDGER
-    assert call("certificates", "export", "m1", ledger, "-o", file).code == 0
+    assert call("ledger", "certificates", "export", "m1", ledger, "-o", file).code == 0
     file.write_text(file.read_text().replace("internal claim", "official").replace("false", "true"))
-    done = call("certificates", "import", ledger, file, "--key", folder / KEY, "--json")
+    done = call("ledger", "certificates", "import", ledger, file, "--key", folder / KEY, "--json")
     assert (done.code, done.err) == (0, "")
     assert done.json["devices"] == 1
 
@@ -92,10 +92,10 @@ def test_what_changes_nothing_is_refused_by_name(run: Path, tmp_path: Path) -> N
         ((strange, "--seed", SEED), "'gsrn-1'; write the ids"),
         ((file, "--seed", SEED, "--time-zone", "Vienna"), "--time-zone"),
     ):
-        told = call("certificates", "import", run, *arguments)
+        told = call("ledger", "certificates", "import", run, *arguments)
         assert told.code == 2, arguments
         assert said in told.err
-    assert call("certificates", "compare", run, file).code == 1
+    assert call("ledger", "certificates", "compare", run, file).code == 1
 
 
 @contextmanager
@@ -133,11 +133,11 @@ def test_an_issuer_with_its_own_key_on_a_validator_that_runs(
     new_key(key, None, seed=SimulatedKeys(SEED).pair("issuer")[1][:32])
     (run / "node.json").write_text("{}")
     monkeypatch.setattr(submission, "ANSWER_S", 0.1)
-    told = call("certificates", "import", run, file, "--key", key)
+    told = call("ledger", "certificates", "import", run, file, "--key", key)
     assert (told.code, "gridpact node" in told.err) == (2, True)
     monkeypatch.undo()
     with serve_ledger(run):
-        told = call("certificates", "import", run, file, "--key", key)
+        told = call("ledger", "certificates", "import", run, file, "--key", key)
     assert told.code == 0, told.err
     assert "in force from the next phase on" in told.out
     store = LedgerStore.open(run / "ledger", writable=False)

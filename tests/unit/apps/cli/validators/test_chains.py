@@ -65,7 +65,7 @@ def test_trading_needs_new_chains_and_a_scenario_that_can_be_traced(tmp_path: Pa
         (("--out", out, "--trade", bare, "--replace"), "add [network] and [carbon]"),
         (("--out", tmp_path / "other", "--trade", "built-in"), "requires --chains"),
     ):
-        done = call("devnet", *options)
+        done = call("validator", "devnet", *options)
         assert done.code == 2
         assert reason in " ".join(done.err.split())
     assert sorted(out.rglob("*")) == names
@@ -79,7 +79,9 @@ def test_chains_reject_a_scenario_with_a_fuel(
     first, *others = village.members
     burning = replace(village, members=(replace(first, plant=Plant("gas")), *others))
     monkeypatch.setattr("gridpact.simulation.scenario.builtin_scenario", lambda: burning)
-    done = call("devnet", "--chains", 2, "--out", tmp_path / "net", "--trade", "built-in")
+    done = call(
+        "validator", "devnet", "--chains", 2, "--out", tmp_path / "net", "--trade", "built-in"
+    )
     assert done.code == 2
     assert "fuel" in done.err
     assert not (tmp_path / "net").exists()
@@ -90,7 +92,14 @@ def test_all_that_tracing_lacks_is_said_at_once(
 ) -> None:
     monkeypatch.setattr("gridpact.apps.cli.validators.devnet.find_spec", lambda _: None)
     done = call(
-        "devnet", "--chains", 2, "--out", tmp_path / "net", "--trade", write_scenario(tmp_path)
+        "validator",
+        "devnet",
+        "--chains",
+        2,
+        "--out",
+        tmp_path / "net",
+        "--trade",
+        write_scenario(tmp_path),
     )
     assert done.code == 2
     assert "add [network] and [carbon]" in done.err

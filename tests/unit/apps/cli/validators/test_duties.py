@@ -102,7 +102,7 @@ def test_a_node_serves_commands_and_survives_kill_and_a_full_disk(tmp_path):
         process.terminate()
         assert process.wait(HANG_S) == 0
     assert not rpc_socket_path(folder).exists()
-    run("audit", folder / LEDGER)
+    run("ledger", "audit", folder / LEDGER)
 
 
 def test_a_clock_behind_the_last_block_is_reported(tmp_path):
@@ -195,4 +195,4 @@ def test_a_standby_takes_over_from_a_killed_operator(tmp_path, engine):
             wait_until(lambda: read_phase(folder, at(2)) == Phase.FINAL)
     verdicts = count_verdicts(third)
     assert verdicts[Verdict.ACCEPTED] > 2 * (verdicts.total() - verdicts[Verdict.ACCEPTED])
-    run("audit", third / LEDGER)
+    run("ledger", "audit", third / LEDGER)

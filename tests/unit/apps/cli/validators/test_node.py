@@ -43,7 +43,7 @@ def network(tmp_path: Path) -> Devnet:
 def test_devnet_names_what_is_wrong_and_makes_nothing(
     tmp_path: Path, options: tuple[object, ...]
 ) -> None:
-    done = call("devnet", "--out", tmp_path / "net", *options)
+    done = call("validator", "devnet", "--out", tmp_path / "net", *options)
     assert done.code == 2
     (line,) = done.err.splitlines()
     assert line.startswith(f"error: {options[0]}: ")
@@ -53,7 +53,7 @@ def test_devnet_names_what_is_wrong_and_makes_nothing(
 def test_devnet_never_removes_what_is_no_network(tmp_path: Path) -> None:
     (tmp_path / "letters").mkdir()
     (tmp_path / "letters" / "dear.txt").write_text("x")
-    done = call("devnet", "--out", tmp_path / "letters", "--replace")
+    done = call("validator", "devnet", "--out", tmp_path / "letters", "--replace")
     assert done.code == 2
     assert "contains no network" in done.err
     assert (tmp_path / "letters" / "dear.txt").read_text() == "x"
@@ -64,7 +64,10 @@ def test_devnet_never_replaces_real_validators(tmp_path: Path, folder: str) -> N
     options = ("--name", "S", "--unsealed", "--market", "auction", "--local-validators", 2)
     assert call("community", "init", tmp_path / "sonnfeld", *options).code == 0
     before = sorted(tmp_path.rglob("*"))
-    assert call("devnet", "--out", tmp_path / folder, "--seconds", 1, "--replace").code == 2
+    assert (
+        call("validator", "devnet", "--out", tmp_path / folder, "--seconds", 1, "--replace").code
+        == 2
+    )
     assert sorted(tmp_path.rglob("*")) == before
 
 
@@ -74,35 +77,55 @@ def test_devnet_knows_test_validators_by_their_keys(tmp_path: Path, chain: str) 
     real = Workload(2, 1, validators=["validator-1"], chain=chain).genesis
     Devnet.create(out := tmp_path / "net", real, "raft")
     before = sorted(tmp_path.rglob("*"))
-    assert call("devnet", "--out", out, "--seconds", 1, "--replace").code == 2
+    assert call("validator", "devnet", "--out", out, "--seconds", 1, "--replace").code == 2
     assert sorted(tmp_path.rglob("*")) == before
 
 
 def test_devnet_names_what_the_network_in_the_folder_is_not(network: Devnet) -> None:
     home = network.homes["validator-1"]
     before = (home / "node.json").read_bytes()
-    done = call("devnet", "--out", home.parent, "--engine", "sdbft", "--validators", 5, "--trace")
+    done = call(
+        "validator",
+        "devnet",
+        "--out",
+        home.parent,
+        "--engine",
+        "sdbft",
+        "--validators",
+        5,
+        "--trace",
+    )
     assert done.code == 2
     engine, validators, trace = done.err.splitlines()
     assert engine.endswith("uses the engine raft; omit --engine, or add --replace")
     assert validators.endswith("is 1; omit --validators, or add --replace")
     assert "set `trace` to true in each of its node.json files" in trace
     same = ("--engine", "raft", "--validators", 1)
-    assert call("devnet", "--out", home.parent, *same, "--trace").err == f"{trace}\n"
+    assert call("validator", "devnet", "--out", home.parent, *same, "--trace").err == f"{trace}\n"
     assert (home / "node.json").read_bytes() == before
 
 
 def test_devnet_says_why_no_validator_is_left(network: Devnet) -> None:
     home = network.homes["validator-1"]
     (home / "genesis.json").write_text("{}")
-    done = call("devnet", "--out", home.parent)
+    done = call("validator", "devnet", "--out", home.parent)
     assert done.code == 1
     assert "validator-1" in done.err
     assert "genesis.json" in done.err
 
 
 def test_devnet_runs_a_network_which_goes_on_another_time(tmp_path: Path) -> None:
-    command = ("devnet", "--out", tmp_path / "net", "--validators", 1, "--seconds", 1, "--json")
+    command = (
+        "validator",
+        "devnet",
+        "--out",
+        tmp_path / "net",
+        "--validators",
+        1,
+        "--seconds",
+        1,
+        "--json",
+    )
     first, second = call(*command, "--trace"), call(*command, "--trace")
     assert (first.code, second.code) == (0, 0)
     assert json.loads(first.out)["validator-1"]["height"] == 0
@@ -136,8 +159,8 @@ def test_load_says_how_fast_orders_became_durable(network: Devnet) -> None:
     network.start()
     try:
         folder = next(iter(network.homes.values())).parent
-        done = call("load", folder, "--orders", 50, "--batch", 10, "--json")
-        again = call("load", folder, "--orders", 50, "--json")
+        done = call("lab", "load-test", folder, "--orders", 50, "--batch", 10, "--json")
+        again = call("lab", "load-test", folder, "--orders", 50, "--json")
     finally:
         network.stop()
     assert json.loads(done.out)["accepted"] == json.loads(again.out)["accepted"] == 50
@@ -149,11 +172,11 @@ def test_load_needs_a_network_that_runs(
 ) -> None:
     monkeypatch.setattr(network_commands, "CONNECT_TIMEOUT_S", 0.01)
     folder = next(iter(network.homes.values())).parent
-    assert "gridpact validator devnet" in call("load", folder).err
-    done = call("load", tmp_path, "--orders", 0)
+    assert "gridpact validator devnet" in call("lab", "load-test", folder).err
+    done = call("lab", "load-test", tmp_path, "--orders", 0)
     assert done.code == 2
     assert "--orders" in done.err
-    assert "contains no network" in call("load", tmp_path).err
+    assert "contains no network" in call("lab", "load-test", tmp_path).err
 
 
 def test_node_wants_the_folder_of_a_validator(tmp_path: Path) -> None:
@@ -194,11 +217,11 @@ def test_the_log_of_a_node_has_more_than_warnings_whatever_commands_show(
 
 def test_signer_shows_its_key_and_how_far_it_has_signed(network: Devnet) -> None:
     home = network.homes["validator-1"]
-    shown = json.loads(call("signer", "show", home, "--json").out)
+    shown = json.loads(call("validator", "signer", "show", home, "--json").out)
     assert shown["public_key"] == read_settings(home).own.public_key
     assert shown["position"]["term"] == 0
     assert shown["behind"] is None
-    done = call("signer", "allow", home)
+    done = call("validator", "signer", "allow", home)
     assert done.code == 2
     assert "nothing to allow" in done.err
 
@@ -208,11 +231,13 @@ def test_a_new_key_is_known_once_everybody_has_accepted_it(tmp_path: Path) -> No
     one, two = network.homes.values()
     statement = tmp_path / "rotation.json"
     before = read_settings(two).own.public_key
-    assert call("signer", "rotate", two, "-o", statement).code == 0
-    assert json.loads(call("signer", "show", two, "--json").out)["public_key"] == before
+    assert call("validator", "signer", "rotate", two, "-o", statement).code == 0
+    assert (
+        json.loads(call("validator", "signer", "show", two, "--json").out)["public_key"] == before
+    )
     for home in (one, two):
-        assert call("signer", "accept", home, statement).code == 0
-    now = json.loads(call("signer", "show", two, "--json").out)["public_key"]
+        assert call("validator", "signer", "accept", home, statement).code == 0
+    now = json.loads(call("validator", "signer", "show", two, "--json").out)["public_key"]
     assert now != before
     for home in (one, two):
         assert {m.name: m.public_key for m in read_settings(home).members}["validator-2"] == now
@@ -224,11 +249,13 @@ def test_a_statement_that_no_member_has_signed_changes_nothing(
     home = network.homes["validator-1"]
     other = load_network(tmp_path / "other", "raft", 1).homes["validator-1"]
     statement = tmp_path / "rotation.json"
-    call("signer", "rotate", other, "-o", statement)
+    call("validator", "signer", "rotate", other, "-o", statement)
     before = (home / "node.json").read_bytes()
-    done = call("signer", "accept", home, statement)
+    done = call("validator", "signer", "accept", home, statement)
     assert done.code == 2
     assert "belongs to no validator" in done.err
     statement.write_text("{")
-    assert "not a key rotation statement" in call("signer", "accept", home, statement).err
+    assert (
+        "not a key rotation statement" in call("validator", "signer", "accept", home, statement).err
+    )
     assert (home / "node.json").read_bytes() == before

@@ -54,7 +54,7 @@ DATED = "--date", "2026-12-03"  # The invoice's number has the year of this date
 def parent(tmp_path_factory):
     """A parent chain on one computer, which its web app runs."""
     folder = tmp_path_factory.mktemp("parent") / "region"
-    run("parent", "init", folder)
+    run("ledger", "parent", "init", folder)
     with serving(add_duties(open_site(folder))) as server:
         wait_until(lambda: is_listening(rpc_socket_path(folder)))
         yield SimpleNamespace(folder=folder, address=server.address)
@@ -68,8 +68,15 @@ def set_parent(folder, address):
 
 def admit(parent, folder, *options):
     """Let the parent adopt a community's request, and return the proposal's text."""
-    run("parent", "request", folder, "-o", folder.parent / "request", *options)
-    return run("proposal", "new", parent.folder, "--admit-community", folder.parent / "request")
+    run("ledger", "parent", "request", folder, "-o", folder.parent / "request", *options)
+    return run(
+        "validator",
+        "proposal",
+        "new",
+        parent.folder,
+        "--admit-community",
+        folder.parent / "request",
+    )
 
 
 @pytest.fixture
@@ -80,7 +87,7 @@ def folder(parent, tmp_path, monkeypatch):
     month(office)
     set_parent(office.folder, parent.address)
     admit(parent, office.folder, "--name", f"c-{office.genesis_hash.hex()[:8]}")
-    run("anchor", office.folder)
+    run("ledger", "anchor", office.folder)
     return office.folder
 
 
@@ -94,11 +101,11 @@ def verify(folder, source):
 
 
 def audit(folder, source):
-    return json.loads(call("audit", folder, "--anchored", source, "--json").out)
+    return json.loads(call("ledger", "audit", folder, "--anchored", source, "--json").out)
 
 
 def list_warnings(folder):
-    findings = json.loads(call("doctor", folder, "--json").out)["findings"]
+    findings = json.loads(call("validator", "doctor", folder, "--json").out)["findings"]
     own = [item for item in findings if item["area"] == "parent chain"]
     assert own[0]["check"] == "anchor_lag"
     return {item["check"]: item["level"] for item in own if item["level"] != "ok"}
@@ -106,7 +113,7 @@ def list_warnings(folder):
 
 def list_anchored(parent, folder):
     chain = Office.open(folder).genesis_hash.hex()
-    rows = json.loads(run("parent", "list", parent.folder, "--json"))["ledgers"]
+    rows = json.loads(run("ledger", "parent", "list", parent.folder, "--json"))["ledgers"]
     return next(row for row in rows if row["chain"] == chain)
 
 
@@ -124,9 +131,9 @@ def test_closing_anchors_the_invoices_and_shows_the_parent_only_hashes(parent, f
         assert (report["ok"], report["anchored_height"]) == (True, report["height"])
     assert not list_warnings(folder)
     proof = tmp_path / "bill.proof"
-    root = run("prove", folder, "--bill", "m1", "--anchored", parent.folder, "-o", proof).split()[
-        -1
-    ]
+    root = run(
+        "ledger", "prove", folder, "--bill", "m1", "--anchored", parent.folder, "-o", proof
+    ).split()[-1]
     run("verify", proof, "--root", root)
 
     with closing(LedgerStore.open(folder / "ledger", writable=False)) as store:
@@ -144,8 +151,15 @@ def test_closing_anchors_the_invoices_and_shows_the_parent_only_hashes(parent, f
     assert tip in seen
     assert not [needle for needle in needles if needle in seen]
 
-    run("proposal", "new", parent.folder, "--expel", list_anchored(parent, folder)["community"])
-    assert json.loads(call("anchor", folder, "--json").out)["state"] == "not_admitted"
+    run(
+        "validator",
+        "proposal",
+        "new",
+        parent.folder,
+        "--expel",
+        list_anchored(parent, folder)["community"],
+    )
+    assert json.loads(call("ledger", "anchor", folder, "--json").out)["state"] == "not_admitted"
     assert list_anchored(parent, folder)["community"] in httpx.get(parent.address).text
     assert verify(folder, parent.address)["ok"]
 
@@ -197,7 +211,7 @@ def test_an_invoice_from_an_outage_verifies_later(parent, folder, monkeypatch):
     assert (closed.code, "not anchored" in closed.err) == (0, True)
     assert {"parent_unreachable", "documents_unanchored"} <= set(list_warnings(folder))
     assert "! 2 documents" in run("community", "status", folder)
-    assert call("anchor", folder).code == 1
+    assert call("ledger", "anchor", folder).code == 1
     assert not verify(folder, parent.address)["ok"]
 
     set_parent(folder, parent.address)
@@ -224,29 +238,44 @@ def test_a_rewrite_is_found_until_the_parent_accepts_it_as_a_restore(
         patch.setattr(
             "gridpact.community.views.governance.anchoring.runs_by_itself", lambda _: True
         )
-        assert json.loads(call("anchor", rewritten, "--json").out)["state"] == "catching_up"
-        assert call("parent", "request", rewritten, "-o", tmp_path / "request").code == 2
-        run("parent", "request", rewritten, "-o", tmp_path / "request", "--discard-anchors")
+        assert (
+            json.loads(call("ledger", "anchor", rewritten, "--json").out)["state"] == "catching_up"
+        )
+        assert call("ledger", "parent", "request", rewritten, "-o", tmp_path / "request").code == 2
+        run(
+            "ledger",
+            "parent",
+            "request",
+            rewritten,
+            "-o",
+            tmp_path / "request",
+            "--discard-anchors",
+        )
 
     add_member(rewritten, "Zoe")
     run("community", "close", rewritten, PERIOD, *DATED)
-    assert json.loads(run("audit", rewritten, "--json"))["ok"]
+    assert json.loads(run("ledger", "audit", rewritten, "--json"))["ok"]
     [violation] = audit(rewritten, parent.address)["violations"]
     assert f"after block {kept_height} " in violation
     assert not verify(rewritten, parent.address)["ok"]
     assert list_warnings(rewritten)["anchors_diverged"] == "error"
-    assert call("parent", "request", rewritten, "-o", tmp_path / "request").code == 2
+    assert call("ledger", "parent", "request", rewritten, "-o", tmp_path / "request").code == 2
 
     (rewritten / ANCHOR_KEY).unlink()  # as in a backup
     assert f"after block {kept_height} " in admit(parent, rewritten, "--discard-anchors")
-    run("anchor", rewritten)
+    run("ledger", "anchor", rewritten)
     report = audit(rewritten, parent.address)
     assert (report["ok"], len(report["anchor_notes"])) == (True, 1)
     assert verify(rewritten, parent.address)["ok"]
     assert "discarded" in verify(folder, parent.address)["reason"]
-    assert call("anchor", folder).code == 1
+    assert call("ledger", "anchor", folder).code == 1
     repeated = call(
-        "proposal", "new", parent.folder, "--admit-community", tmp_path / "other/request"
+        "validator",
+        "proposal",
+        "new",
+        parent.folder,
+        "--admit-community",
+        tmp_path / "other/request",
     )
     assert repeated.code == 2
 
@@ -260,11 +289,11 @@ def test_a_market_after_a_move_is_anchored_once_a_day(parent, folder, monkeypatc
     make_copy(folder, folder.parent / "trial")
     assert not (folder.parent / "trial" / ANCHOR_KEY).exists()
     run("community", "move", folder, "--market", "auction", "--slot-minutes", 60)
-    assert call("anchor", folder).code == 1
+    assert call("ledger", "anchor", folder).code == 1
     assert "anchors_not_admitted" in list_warnings(folder)
     assert len(audit(folder, parent.address)["anchor_notes"]) == 1
     admit(parent, folder)
-    run("anchor", folder)
+    run("ledger", "anchor", folder)
     assert verify(folder, parent.address)["ok"]
     assert audit(folder, parent.address)["anchor_notes"] == []
 
@@ -279,23 +308,41 @@ def test_a_market_after_a_move_is_anchored_once_a_day(parent, folder, monkeypatc
 
 def test_bad_input_changes_nothing(parent, tmp_path):
     folder, request = trading_community.init(tmp_path), tmp_path / "request"
-    assert call("anchor", folder).code == 2
+    assert call("ledger", "anchor", folder).code == 2
     assert "parent" not in run("community", "status", folder).replace(str(tmp_path), "")
     for address in ("http://example.org", "https://a.example/path", "https://u@a.example", "x"):
         set_parent(folder, address)
         with pytest.raises(InputError):
             read_settings(folder / "community.toml")
     set_parent(folder, parent.address)
-    assert call("parent", "request", folder, "--name", "Not A Name", "-o", request).code == 2
+    assert (
+        call("ledger", "parent", "request", folder, "--name", "Not A Name", "-o", request).code == 2
+    )
     assert not (folder / "anchoring").exists()
-    run("parent", "request", folder, "--name", "talheim", "-o", request)
+    run("ledger", "parent", "request", folder, "--name", "talheim", "-o", request)
     for arguments in (
-        ("proposal", "new", folder, "--admit-community", request),
-        ("proposal", "new", parent.folder, "--admit-community", folder / "community.toml"),
-        ("proposal", "new", parent.folder, "--admit-community", request, "--expel", "talheim"),
-        ("proposal", "new", parent.folder, "--expel", "No Name"),
-        ("audit", folder, "--anchored", parent.address),
-        ("parent", "init", folder),
-        ("parent", "list", folder),
+        ("validator", "proposal", "new", folder, "--admit-community", request),
+        (
+            "validator",
+            "proposal",
+            "new",
+            parent.folder,
+            "--admit-community",
+            folder / "community.toml",
+        ),
+        (
+            "validator",
+            "proposal",
+            "new",
+            parent.folder,
+            "--admit-community",
+            request,
+            "--expel",
+            "talheim",
+        ),
+        ("validator", "proposal", "new", parent.folder, "--expel", "No Name"),
+        ("ledger", "audit", folder, "--anchored", parent.address),
+        ("ledger", "parent", "init", folder),
+        ("ledger", "parent", "list", folder),
     ):
         assert call(*arguments).code == 2, arguments

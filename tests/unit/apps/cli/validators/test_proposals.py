@@ -29,11 +29,11 @@ DEPUTY_KEY = SigningKey(b"d" * 32).public.hex()
 
 
 def vote(folder, word, number, validator):
-    return run("proposal", word, folder, number, "--key", key_of(folder, validator))
+    return run("validator", "proposal", word, folder, number, "--key", key_of(folder, validator))
 
 
 def list_states(folder):
-    proposals = json.loads(run("proposal", "list", folder, "--json"))["proposals"]
+    proposals = json.loads(run("validator", "proposal", "list", folder, "--json"))["proposals"]
     return [item["state"] for item in proposals]
 
 
@@ -46,14 +46,16 @@ def test_a_fee_changes_with_the_third_approval(tmp_path):
         in out.replace("\xa0", " ")
     )
     assert "expires: 2026-11-08 12:00" in out  # when that day opens
-    again = call("proposal", "new", folder, "--term", "network_fee=4", "--from", day(9))
+    again = call(
+        "validator", "proposal", "new", folder, "--term", "network_fee=4", "--from", day(9)
+    )
     assert "proposal 1 has the same changes" in again.err
     assert "not voted: validator-3, validator-4" in vote(folder, "approve", 1, 2)
     assert "network_fee=4" not in run("community", "terms", folder)
     assert "proposal 1 by operator: enacted" in vote(folder, "approve", 1, 3)
     assert f"from {day(9)}: network_fee=4\n" in run("community", "terms", folder)
     assert "enacted" in vote(folder, "approve", 1, 4)
-    late = call("proposal", "reject", folder, 1)
+    late = call("validator", "proposal", "reject", folder, 1)
     assert (late.code, "is enacted, so it takes no more votes" in late.err) == (2, True)
 
 
@@ -61,11 +63,11 @@ def test_an_ended_proposal_reads_as_it_did_when_it_was_voted_on(tmp_path):
     folder = found_consortium(tmp_path)
 
     def list_changes():
-        proposals = json.loads(run("proposal", "list", folder, "--json"))["proposals"]
+        proposals = json.loads(run("validator", "proposal", "list", folder, "--json"))["proposals"]
         return [item["changes"] for item in proposals]
 
     def propose(number, term, first, word):
-        run("proposal", "new", folder, "--term", term, "--from", day(first))
+        run("validator", "proposal", "new", folder, "--term", term, "--from", day(first))
         shown.append(list_changes()[-1])
         vote(folder, word, number, 2)
         vote(folder, word, number, 3)
@@ -79,7 +81,16 @@ def test_an_ended_proposal_reads_as_it_did_when_it_was_voted_on(tmp_path):
 
 def test_two_rejections_end_a_proposal(tmp_path):
     folder = found_consortium(tmp_path)
-    run("proposal", "new", folder, "--grant", "validator-3=operator", "--reason", "A third one.")
+    run(
+        "validator",
+        "proposal",
+        "new",
+        folder,
+        "--grant",
+        "validator-3=operator",
+        "--reason",
+        "A third one.",
+    )
     assert "reason: A third one." in vote(folder, "reject", 1, 2)
     vote(folder, "reject", 1, 4)
     assert list_states(folder) == ["rejected"]
@@ -87,13 +98,22 @@ def test_two_rejections_end_a_proposal(tmp_path):
 
 def test_a_single_validator_needs_no_votes_and_the_node_enacts_on_time(tmp_path):
     folder = init(tmp_path)
-    assert "enacted" in run("proposal", "new", folder, "--term", "retail=30")
-    run("proposal", "new", folder, "--grant", "office=auditor", "--from", f"{day(1)}T01:00")
+    assert "enacted" in run("validator", "proposal", "new", folder, "--term", "retail=30")
+    run(
+        "validator",
+        "proposal",
+        "new",
+        folder,
+        "--grant",
+        "office=auditor",
+        "--from",
+        f"{day(1)}T01:00",
+    )
     run("community", "advance", folder, f"{day(1)}T00:30")
     assert list_states(folder) == ["enacted", "approved"]
     run("community", "advance", folder, f"{day(1)}T01:30")
     assert Office.open(folder).value("party/office", Party).roles & Role.AUDITOR
-    assert "audit ok" in run("audit", folder / "ledger")
+    assert "audit ok" in run("ledger", "audit", folder / "ledger")
 
 
 def test_a_network_without_blocks_can_propose_a_change_of_validators(tmp_path):
@@ -104,31 +124,42 @@ def test_a_network_without_blocks_can_propose_a_change_of_validators(tmp_path):
 
 def test_another_validators_text_cannot_control_the_terminal(tmp_path):
     folder = found_consortium(tmp_path)
-    run("proposal", "new", folder, "--grant", "office=auditor")
+    run("validator", "proposal", "new", folder, "--grant", "office=auditor")
     office = Office.open(folder)
     roles = office.entries["proposals"].value.proposals[0].request.changes.roles
     body = Propose(changes(roles=roles), 0, office.now_s() + 3600, "\x1b[2J\nproposal 9")
     author = Author("validator-2", unlock_with(key_of(folder, 2)).sign)
     send(folder / "ledger", [TransactionRequest(author, Kind.PROPOSE, body, None)])
-    assert "  reason:  [2J proposal 9\n" in run("proposal", "list", folder)
+    assert "  reason:  [2J proposal 9\n" in run("validator", "proposal", "list", folder)
 
 
 def test_the_validators_name_a_deputy_and_hand_it_the_office(tmp_path):
     folder = found_consortium(tmp_path)
-    run("proposal", "new", folder, "--deputy", f"validator-2={DEPUTY_KEY}", "--limit", "99,50")
+    run(
+        "validator",
+        "proposal",
+        "new",
+        folder,
+        "--deputy",
+        f"validator-2={DEPUTY_KEY}",
+        "--limit",
+        "99,50",
+    )
     approve_by_partners(folder, 1)
-    assert json.loads(run("proposal", "list", folder, "--json"))["policy"] == {
+    assert json.loads(run("validator", "proposal", "list", folder, "--json"))["policy"] == {
         "fees": None,
         "limit_cents": 9950,
         "deputy": {"name": "validator-2", "public_key": DEPUTY_KEY},
         "witness": None,
         "vat": None,
     }
-    run("proposal", "new", folder, "--hand-over")
+    run("validator", "proposal", "new", folder, "--hand-over")
     assert "Hand the office to the deputy validator-2" in approve_by_partners(folder, 2)
     with read_ledger(folder / "ledger") as view:
         assert view.party("office").public_key.hex() == DEPUTY_KEY
-    assert "has the office already" in call("proposal", "new", folder, "--hand-over").err
+    assert (
+        "has the office already" in call("validator", "proposal", "new", folder, "--hand-over").err
+    )
 
 
 @pytest.mark.parametrize(
@@ -194,13 +225,16 @@ def folder(tmp_path_factory):
     ],
 )
 def test_a_wrong_proposal_is_explained_and_not_sent(folder, options, message):
-    done = call("proposal", "new", folder, *options.split())
+    done = call("validator", "proposal", "new", folder, *options.split())
     assert done.code == 2
     assert message in done.err
     assert list_states(folder) == []
 
 
 def test_a_key_without_a_seat_and_an_unknown_number_are_explained(folder):
-    assert "does not exist; open proposals: none" in call("proposal", "approve", folder, 3).err
-    done = call("proposal", "approve", folder, 1, "--key", folder / "office-key.json")
+    assert (
+        "does not exist; open proposals: none"
+        in call("validator", "proposal", "approve", folder, 3).err
+    )
+    done = call("validator", "proposal", "approve", folder, 1, "--key", folder / "office-key.json")
     assert "has no vote; the validators that vote are operator, validator-2" in done.err

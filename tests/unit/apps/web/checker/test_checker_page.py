@@ -28,7 +28,7 @@ def test_nothing_runs_but_its_own_script(documents: str, connects: str) -> None:
 
 def test_the_command_writes_the_page_for_the_disk(tmp_path: Path) -> None:
     path = tmp_path / "check.html"
-    assert call("checker", path).code == 0
+    assert call("ledger", "checker", path).code == 0
     assert path.read_text("utf-8") == checker_page()
 
 

@@ -101,7 +101,7 @@ def test_the_standing_shows_what_is_invoiced_and_a_correction_refunds_it(default
         first, refund = list_statements(folder, member)
         assert abs(first.total_cents + refund.total_cents + standing["total_nano"] / CENT) <= 1
         run("verify", find_pdf(folder, refund), "--root", refund.check_code)
-    assert "audit ok" in run("audit", folder / LEDGER)
+    assert "audit ok" in run("ledger", "audit", folder / LEDGER)
 
 
 def test_the_saving_counts_and_names_the_penalties_before_and_after_invoicing(defaulted, tmp_path):

@@ -34,8 +34,8 @@ def folder(tmp_path):
 
 def test_the_office_casts_the_deciding_vote_on_the_network_page(folder):
     options = ("--term", "network_fee=4", "--from", day(9), "--reason", "<b>Cheaper</b>")
-    run("proposal", "new", folder, *options, "--key", key_of(folder, 2))
-    run("proposal", "approve", folder, 1, "--key", key_of(folder, 3))
+    run("validator", "proposal", "new", folder, *options, "--key", key_of(folder, 2))
+    run("validator", "proposal", "approve", folder, 1, "--key", key_of(folder, 3))
     with clicking(folder) as client:
         assert "Proposal 1 needs your vote" in words_of(client.get("/office"))
         assert "proposal 1 by validator-2 needs your vote" in run("community", "status", folder)
@@ -52,7 +52,7 @@ def test_the_office_casts_the_deciding_vote_on_the_network_page(folder):
 
 
 def test_a_partner_votes_from_its_own_folder(folder):
-    run("proposal", "new", folder, "--grant", "validator-3=issuer")
+    run("validator", "proposal", "new", folder, "--grant", "validator-3=issuer")
     assert "needs your vote" not in run("community", "status", folder)
     home = key_of(folder, 2).parent
     link = run("community", "invite", home, "anna@example.org", "--role", "office").split()[-1]
@@ -107,7 +107,9 @@ def test_saving_the_market_terms_makes_a_proposal(folder):
         assert "leaves the validators time" in words_of(client.post(path, data=form))
         page = ended(client, client.post(path, data=form | {"since": str(day(9))}))
         assert "must now approve proposal 1" in page.text
-    assert "Change the retail price from 32 ct/kWh to 31 ct/kWh" in run("proposal", "list", folder)
+    assert "Change the retail price from 32 ct/kWh to 31 ct/kWh" in run(
+        "validator", "proposal", "list", folder
+    )
 
 
 def test_the_office_sees_which_validators_have_confirmed_an_erasure(folder):

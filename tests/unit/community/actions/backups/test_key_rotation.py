@@ -91,7 +91,7 @@ def send_rotation(folder, party, old, new):
 
 def test_every_key_rotates_beside_a_running_server(folder, served, tmp_path):
     old_duty, device = public_key(folder / DUTY_KEY), DeviceKeyFile(tmp_path / "device.toml")
-    run("duty-key", "rotate", folder)
+    run("validator", "duty-key", "rotate", folder)
     assert read_key(folder, "operator") == public_key(folder / DUTY_KEY) != old_duty
     for passphrase in (b"first", b"second"):  # The server does not look in between.
         old = unlock(folder / KEY, b"first")

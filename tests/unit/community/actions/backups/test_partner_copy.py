@@ -298,7 +298,7 @@ def test_traded_days_are_recovered_when_the_copy_lacks_a_close(partners):
     partners.adopt("--hand-over")
     run("community", "takeover", partners.deputy)
     assert read_status(partners.deputy).has_deputy_taken_over
-    for command in (("community", "status"), ("proposal", "list")):
+    for command in (("community", "status"), ("validator", "proposal", "list")):
         assert "propose a new one" in run(*command, partners.deputy)
     assert (restore := read_restore(partners.deputy)).is_takeover
     with clicking(partners.deputy, can_write=False) as client:
@@ -352,12 +352,12 @@ def test_a_release_at_the_prompt_names_the_files_that_were_held_back(partners, m
     run("community", "close", office, PERIOD)
     go_offline(partners)
     monkeypatch.setattr(Office, "is_rehearsal", False)
-    assert call("community", "pay", office).code == 2
+    assert call("community", "bank", "sepa", office).code == 2
     files, terminal = list_held_back(office), SimpleNamespace(isatty=lambda: True)
     streams = SimpleNamespace(stdin=terminal, stderr=terminal)
     monkeypatch.setattr("gridpact.apps.cli.office.runner.sys", streams)
     monkeypatch.setattr("typer.confirm", lambda *_, **__: True)
-    printed = run("community", "pay", office)
+    printed = run("community", "bank", "sepa", office)
     assert {printed.count(str(path)) for path in files} == {1}
 
 
@@ -366,7 +366,7 @@ def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partner
     run("community", "close", office, PERIOD)
     go_offline(partners)
     monkeypatch.setattr(Office, "is_rehearsal", False)
-    done = call("community", "pay", office)
+    done = call("community", "bank", "sepa", office)
     assert (done.code, ".xml" in done.out) == (2, False)
     assert {path.suffix for path in office.glob("payments/*")} == {".held"}
     files = list_held_back(office)
@@ -381,7 +381,7 @@ def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partner
         "double_debit_risk"
     }
     assert sorted(office.glob("payments/*")) == files
-    assert "file_not_booked" in list_codes("pay", office)
+    assert "file_not_booked" in list_codes("bank", "sepa", office)
     receipt = Community(office).apply(CreateBankFiles())
     assert [item.code for item in receipt.findings].count("file_not_booked") == len(files)
     for path in files:
@@ -395,7 +395,7 @@ def test_a_stopped_office_asks_the_partners_about_its_removal(partners, monkeypa
     run("community", "close", office, PERIOD)
     go_offline(partners)
     monkeypatch.setattr(Office, "is_rehearsal", False)
-    call("community", "pay", office)
+    call("community", "bank", "sepa", office)
     genesis = Office.open(office).genesis
     for module in ("community.actions.backups.office_copy", "operations.doctor.removal"):
         monkeypatch.setattr(
@@ -433,7 +433,7 @@ def test_a_held_sepa_file_gets_its_name_once_a_partner_has_it(
     run("community", "close", office, PERIOD)
     go_offline(partners)
     monkeypatch.setattr(Office, "is_rehearsal", False)
-    assert [call("community", "pay", office).code for _ in range(2)] == [2, 2]
+    assert [call("community", "bank", "sepa", office).code for _ in range(2)] == [2, 2]
     held = {path.stem: path.read_bytes() for path in office.glob("payments/*")}
     name = min(held)
     with clicking(office) as client:
@@ -447,9 +447,9 @@ def test_a_held_sepa_file_gets_its_name_once_a_partner_has_it(
         partners.adopt("--hand-over")
         run("community", "takeover", office := partners.deputy)
         partners.exchange()
-    printed = run("community", "pay", office)
+    printed = run("community", "bank", "sepa", office)
     assert all(name in printed for name in held)
-    assert ("file_restored" in list_codes("pay", office)) == is_office_lost
+    assert ("file_restored" in list_codes("bank", "sepa", office)) == is_office_lost
     assert {path.name: path.read_bytes() for path in office.glob("payments/*")} == held
     assert list_held_back(office) == []
 
@@ -460,8 +460,8 @@ def test_a_removed_office_does_nothing_until_its_validator_is_replaced(partners)
     record_removal(office, Office.open(office).genesis, "operator")
     assert json.loads(run("community", "copy", office, "--json"))["state"] == "removed"
     assert "was removed" in run("community", "status", office)
-    for command, *options in (["pay"], ["send", PERIOD], ["copy", "--release"]):
-        assert "was removed" in call("community", command, office, *options).err
+    for command, *options in (["bank sepa"], ["send", PERIOD], ["copy", "--release"]):
+        assert "was removed" in call("community", *command.split(), office, *options).err
     assert not list(office.glob("payments/*.xml"))
     options = "--name", "second", "--host", "127.0.0.1", "-o", office.parent / "second.candidate"
     run("community", "candidate", office, "--replace", *options)

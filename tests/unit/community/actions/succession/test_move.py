@@ -114,7 +114,7 @@ def test_the_old_ledger_is_frozen_and_a_backup_needs_it(folder, tmp_path):
     shutil.rmtree(backup / "predecessors")
     with pytest.raises(InputError, match="holds no ledger"):
         check_backup(folder, backup, lambda *_: None)
-    assert "was not checked" in run("audit", backup)
+    assert "was not checked" in run("ledger", "audit", backup)
 
 
 def test_an_audit_finds_balances_that_differ_from_the_old_ledger(folder, monkeypatch):
@@ -155,7 +155,7 @@ def test_earlier_days_stay_in_the_history_and_erasure_reaches_both_ledgers(
     assert read_history() == before
     assert export_member(office, read_people(folder)[2])["earlier_ledgers"][0]["transactions"]
     (tmp_path / "bank.csv").write_text("Buchungsdatum;Text;Betrag\n10.07.2025;2025-0003;1,92\n")
-    run("community", "pay", folder, tmp_path / "bank.csv")
+    run("community", "bank", "import", folder, tmp_path / "bank.csv")
     forget(Office.open(folder), "Ben Kern", key)
     ledgers = read_files(folder / LEDGER) | read_files(folder / "predecessors")
     assert not [path for path, data in ledgers.items() if any(trace in data for trace in traces)]

@@ -51,7 +51,7 @@ def test_the_next_month_bills_each_day_once_with_the_next_numbers(parent):
     run(parent, "community", "close", "sonnfeld", "2024-10")
     check_october(parent / "sonnfeld", FIRST_DAY)
     report = json.loads(
-        run(parent, "audit", "sonnfeld", "--root", EXPECTED["check_code"], "--json")
+        run(parent, "ledger", "audit", "sonnfeld", "--root", EXPECTED["check_code"], "--json")
     )
     assert report["predecessors"][0]["expected_height"]
     office = Office.open(parent / "sonnfeld")
@@ -65,10 +65,10 @@ def test_the_next_month_bills_each_day_once_with_the_next_numbers(parent):
 
 def test_open_invoices_are_reminded_paid_and_never_booked_twice(parent):
     assert "8.65 for 2024-0002" in run(parent, "community", "remind", "sonnfeld", "--dry-run")
-    run(parent, "community", "pay", "sonnfeld", "first-statement.csv")
+    run(parent, "community", "bank", "import", "sonnfeld", "first-statement.csv")
     assert set(EXPECTED["open_items"]) <= set(read_open_items(parent))
     write_statement(parent / "statement.csv", "21.10.2024;2024-0001;8,93")
-    run(parent, "community", "pay", "sonnfeld", "statement.csv")
+    run(parent, "community", "bank", "import", "sonnfeld", "statement.csv")
     assert set(EXPECTED["open_items"]) - set(read_open_items(parent)) == {"2024-0001", "8.93"}
 
 
@@ -77,7 +77,8 @@ def test_the_genesis_file_names_no_member_and_the_original_stays_real(moved):
     assert [party["party"] for party in json.loads(text)["parties"]] == ["office", "operator"]
     assert '"m1' not in text
     assert (
-        json.loads(run(moved, "audit", "real", "--json"))["record_hash"] == EXPECTED["record_hash"]
+        json.loads(run(moved, "ledger", "audit", "real", "--json"))["record_hash"]
+        == EXPECTED["record_hash"]
     )
 
 

@@ -1,4 +1,4 @@
-"""The checks before `close` and `pay`, through the actions and pages that run them."""
+"""The checks before `close` and `bank sepa`, through the actions and pages that run them."""
 
 import shutil
 from dataclasses import replace
@@ -89,7 +89,7 @@ def plan_both(office):
 def test_a_gap_is_reported_everywhere_until_its_statement_comes(office):
     load(office, "07-05", 10_000, 1200)
     assert "€15.00" in run(
-        "community", "pay", office.folder, write_statement(office, "07-25", 9700, 600)
+        "community", "bank", "import", office.folder, write_statement(office, "07-25", 9700, 600)
     )
     (gap,) = check_statements(office)
     assert (gap.code, gap.values["difference"]["amount_nano"]) == ("statement_gap", -15 * 10**9)
@@ -102,7 +102,7 @@ def test_a_gap_is_reported_everywhere_until_its_statement_comes(office):
         for path in ("closing/2026-07/preview", "payments/files", "payments/reminders"):
             assert 'data-finding="statement_gap"' in browser.get(f"/office/{path}").text
     later = write_statement(office, "07-28", 10_300, 100)
-    assert str(gap) not in run("community", "pay", office.folder, later)
+    assert str(gap) not in run("community", "bank", "import", office.folder, later)
     load(office, "07-15", 11_200, -1500)
     assert check_statements(office) == []
 

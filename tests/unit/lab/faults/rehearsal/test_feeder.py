@@ -127,7 +127,7 @@ def test_only_lateness_restarts_on_a_slower_clock(
     [("feeder", "--days", 2), ("feeder", "--members", 5), ("faults", "--port", 7101)],
 )
 def test_an_option_that_does_not_suit_the_script_is_rejected(script, option, value):
-    result = call("rehearse", "--script", script, option, value)
+    result = call("lab", "rehearse", "--script", script, option, value)
     assert (result.code, option in result.err) == (2, True)
 
 

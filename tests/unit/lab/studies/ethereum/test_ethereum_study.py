@@ -21,7 +21,7 @@ def test_without_the_environment_the_command_says_how_to_get_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(SETTING, str(tmp_path))
-    done = call("study", "ethereum", "--out", tmp_path / "out")
+    done = call("lab", "study", "ethereum", "--out", tmp_path / "out")
     assert done.code == 2
     assert "make ethereum" in done.err
     assert not (tmp_path / "out").exists()

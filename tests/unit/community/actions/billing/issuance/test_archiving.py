@@ -215,7 +215,7 @@ def test_an_invoice_is_reprinted_and_verified_as_before(folders, folder):
     assert dict(before.attachments) == dict(after.attachments)
     (invoice,) = list_documents(folder, "m1")
     run("verify", folder / name, "--root", invoice.check_code)
-    run("audit", folder / LEDGER, "--root", invoice.check_code)
+    run("ledger", "audit", folder / LEDGER, "--root", invoice.check_code)
 
 
 def test_archived_entries_are_proved_with_their_lines(folders, tmp_path):
@@ -224,7 +224,7 @@ def test_archived_entries_are_proved_with_their_lines(folders, tmp_path):
         assert (before.version, after.version) == (1, 3)
         assert verify(before) == verify(after)
     path = tmp_path / "proof.json"
-    run("prove", folders[1] / LEDGER, "--bill", "m1", "--day", "2026-11-30", "-o", path)
+    run("ledger", "prove", folders[1] / LEDGER, "--bill", "m1", "--day", "2026-11-30", "-o", path)
     root = record_hash(read_record(after.record)).hex()
     assert json.loads(path.read_text())["version"] == 3
     run("verify", path, "--root", root)

@@ -300,9 +300,9 @@ def test_a_document_that_counts_on_a_lost_file_is_named(office: Office) -> None:
         app,
         [
             "community",
-            "pay",
+            "bank",
+            "withdraw",
             str(office.folder),
-            "--not-at-bank",
             file,
             "--accept",
             "file_maybe_sent",
