@@ -71,7 +71,7 @@ def bench_community(days: int = 31) -> dict[str, Figures]:
             if tomorrow.day == 1:
                 run("close", f"{day:%Y-%m}", "--date", f"{tomorrow:%Y-%m-%d}")
         before = processor_s()
-        command = [sys.executable, "-m", "gridpact", "audit", str(folder / "ledger")]
+        command = [sys.executable, "-m", "gridpact", "ledger", "audit", str(folder / "ledger")]
         subprocess.run(command, check=True, stdout=subprocess.DEVNULL)  # noqa: S603
         audit_s = processor_s() - before
         figures = {

@@ -111,11 +111,13 @@ class Consortium:
     async def pass_proposal(self, author: str, *change: object) -> None:
         """Make a proposal, and let just enough other validators approve it to enact it."""
         await self.wait_until_caught_up()
-        [proposal] = (await self.run_json(author, "proposal", "new", author, *change))["proposals"]
+        [proposal] = (await self.run_json(author, "validator", "proposal", "new", author, *change))[
+            "proposals"
+        ]
         # There are four seats, also while one validator is lost.
         for name in sorted(self.nodes.keys() - {author})[:2]:
             await self.wait_until_caught_up()
-            await self.run(name, "proposal", "approve", name, proposal["number"])
+            await self.run(name, "validator", "proposal", "approve", name, proposal["number"])
         await self.wait_until_caught_up()
 
     @asynccontextmanager

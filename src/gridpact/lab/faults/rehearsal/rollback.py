@@ -60,6 +60,6 @@ async def roll_back(consortium: Consortium, name: str, other: str) -> None:
     # A slower peer may show a still later vote, which silences the validator again.
     while read_report(signer).is_rolled_back:
         await consortium.stop(name)
-        await consortium.run(name, "signer", "allow", name)
+        await consortium.run(name, "validator", "signer", "allow", name)
         await start_and_observe()
     consortium.log(f"{name} is allowed, and votes again")

@@ -36,8 +36,8 @@ async def rotate_keys(office: RehearsalOffice, validator: str, member: str) -> l
         rotated.append(f"{kind} {owner}")
         consortium.log(f"rotated the {kind} key of {owner}")
 
-    await rotate("signing", validator, validator, "signer", "rotate", validator)
-    await rotate("duty", validator, validator, "duty-key", "rotate", validator)
+    await rotate("signing", validator, validator, "validator", "signer", "rotate", validator)
+    await rotate("duty", validator, validator, "validator", "duty-key", "rotate", validator)
     async with office.desk:
         key = ("community", "key", host)
         await rotate("office", OFFICE, host, *key, "--new-passphrase-file", PASSPHRASE)

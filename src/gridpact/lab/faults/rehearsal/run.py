@@ -131,7 +131,7 @@ async def _check_ledgers(
     report.acknowledged = len(receipts)
     for name in report.validators:
         try:
-            await consortium.run(name, "audit", f"{name}/{LEDGER}")
+            await consortium.run(name, "ledger", "audit", f"{name}/{LEDGER}")
             report.audits_ok += 1
         except RehearsalError as error:
             report.violations.append(str(error))

@@ -84,7 +84,7 @@ class Script:
             RehearsalError: a command, a request or a node failed.
         """
         consortium = self._consortium
-        await consortium.run(PARENT, "parent", "init", PARENT)
+        await consortium.run(PARENT, "ledger", "parent", "init", PARENT)
         async with AsyncExitStack() as servers:
             await servers.enter_async_context(consortium.serve(PARENT, self._parent_port))
             await self._create_community()
@@ -136,8 +136,10 @@ class Script:
     async def _join_parent(self) -> None:
         settings, run = self._office / SETTINGS, self._consortium.run
         settings.write_text(f'parent = "{self._parent}"\n{settings.read_text("utf-8")}', "utf-8")
-        await run(OPERATOR, "parent", "request", OPERATOR, "--name", NAME, "-o", "request")
-        await run(PARENT, "proposal", "new", PARENT, "--admit-community", "request")
+        await run(
+            OPERATOR, "ledger", "parent", "request", OPERATOR, "--name", NAME, "-o", "request"
+        )
+        await run(PARENT, "validator", "proposal", "new", PARENT, "--admit-community", "request")
         self._consortium.log("the parent chain has admitted the community")
 
     async def _deliver(self) -> None:
@@ -207,7 +209,7 @@ class Script:
         consortium.log(f"corrected one reading, and closed {period}")
 
         async def is_anchored() -> bool:
-            return not await self._try("anchor", OPERATOR)
+            return not await self._try("ledger", "anchor", OPERATOR)
 
         # `close` anchors by itself, but waits only a few seconds for a busy parent.
         await consortium.wait_until("the invoices are anchored", is_anchored)
@@ -222,7 +224,7 @@ class Script:
             pdf = self._office / "documents" / period / f"{number}.pdf"
             options = "--parent", self._parent, "--community", NAME
             seen.rejections[number] = await self._try("verify", pdf, *options)
-        seen.audit_error = await self._try("audit", OPERATOR, "--anchored", self._parent)
+        seen.audit_error = await self._try("ledger", "audit", OPERATOR, "--anchored", self._parent)
 
     async def _try(self, *arguments: object) -> str:
         """Run a check by command, and return its error; empty if it has passed."""
