@@ -71,9 +71,9 @@ lint: .venv/.check        ## format, lint, types
 check: lint test-all      ## what must hold before a change lands
 bench: .venv/.test        ## speed, with the naive baseline timed in the same run
 	$(BIN)/gridpact lab bench $(ARGS)
-compare-speed: .venv/.test $(ASSUME)/.made ## this checkout beside version 0.1 and beside ASSUME
+compare-speed: .venv/.test $(ASSUME)/.made ## this checkout beside version 0.7.0 and beside ASSUME
 	$(BIN)/python tools/compare_speed.py $(ARGS)
-compare-office: .venv/.test ## the office over HTTP beside version 0.2; ARGS="--keep FOLDER" reuses its communities
+compare-office: .venv/.test ## the office over HTTP beside version 0.7.0; ARGS="--keep FOLDER" reuses its communities
 	$(BIN)/python tools/compare_office.py $(ARGS)
 fuzz: .venv/.test         ## malformed transactions: each is rejected and changes nothing
 	$(BIN)/gridpact lab fuzz --count 100000 $(ARGS)

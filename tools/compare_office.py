@@ -1,4 +1,4 @@
-"""Time the office over HTTP, on this checkout and on an earlier commit.
+"""Time the office over HTTP, on this checkout and on release 0.7.0 or a later commit.
 
 The earlier commit builds two communities once: one with a month of readings and one with a year, of
 which all complete months are invoiced. Their last day of November is missing. Each version serves a
@@ -6,7 +6,7 @@ fresh copy, and the script then acts as a member and as the treasurer would in a
 
 With --copy, it measures the copy on a WebDAV server instead, only on this checkout.
 
-Usage: python tools/compare_office.py [--commit bed4719a] [--members 1000] [--keep FOLDER]
+Usage: python tools/compare_office.py [--commit d757e329f] [--members 1000] [--keep FOLDER]
     [--pages | --copy]
 """
 
@@ -45,18 +45,15 @@ BUILD = """
 import sys
 from datetime import date
 from pathlib import Path
-try:
-    from gridpact.lab.benches.large_community import write_community
-except ImportError:  # version 0.2
-    from gridpact.apps.web.bench_community import write_community
+from gridpact.lab.benches.large_community import write_community
 folder, days, members, today = sys.argv[1:]
 write_community(Path(folder), int(days), int(members), date.fromisoformat(today))
 """
 SIGN_IN = """
 import json, sys, time
 from pathlib import Path
-from gridpact.apps.web.accounts import FILE, Accounts, Role
-from gridpact.community.membership.directory import read_people
+from gridpact.apps.web.credentials.accounts import FILE, Accounts, Role
+from gridpact.community.members.directory import read_people
 folder = Path(sys.argv[1])
 accounts, member = Accounts(folder / FILE), read_people(folder)[1].id
 users = accounts.guest(member, Role.MEMBER, member), accounts.guest("office", Role.OPERATOR, "")
@@ -242,7 +239,7 @@ def measure(
 def main() -> None:
     """Build the communities, measure both versions and print the table."""
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
-    parser.add_argument("--commit", default="bed4719a")
+    parser.add_argument("--commit", default="d757e329f")
     parser.add_argument("--members", type=int, default=1000)
     parser.add_argument("--keep", type=Path, help="folder that keeps the communities for next time")
     parser.add_argument("--pages", action="store_true", help="skip the imports and the closing")

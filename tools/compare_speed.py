@@ -1,10 +1,10 @@
-"""Time this checkout beside an earlier commit, and beside the market simulator ASSUME.
+"""Time this checkout beside 0.7.0 or a later commit, and beside the market simulator ASSUME.
 
 Both sides run alternately in fresh processes, so that a change of the machine's speed affects them
 alike. A first round fills the caches and is not counted. The table shows the medians of the other
 rounds, and the range of their ratios.
 
-Usage: python tools/compare_speed.py [--commit 583b1d35] [--rounds 3] [--cometbft FILE] [CASE ...]
+Usage: python tools/compare_speed.py [--commit d757e329f] [--rounds 3] [CASE ...]
 """
 
 from __future__ import annotations
@@ -29,28 +29,23 @@ from gridpact.lab.benches.community import START, write_day, write_members
 from gridpact.lab.benches.day import through_the_year
 from gridpact.lab.invoice_sender import fill_in_sender
 from gridpact.lab.resource_usage import processor_s
-from gridpact.node.cometbft.process import SETTING, find_program
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
 ROOT = Path(__file__).resolve().parent.parent
 ASSUME = ROOT / ".venv/assume/bin/python"
 """The interpreter of ASSUME's environment, which `make compare-speed` creates."""
 
-# The two programs below run on both commits, so they use the module paths of version 0.1.
+# The programs below run on both commits, so they use only module paths that 0.7.0 has too.
 STUDY = """
 import dataclasses, sys, time
-from gridpact.day import run_scenario
-from gridpact.inputs import builtin_scenario
+from gridpact.simulation.scenario import builtin_scenario
+from gridpact.simulation.study import run_study
 import structlog
 structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
 village = builtin_scenario()
 added = [dataclasses.replace(village.members[-1], participant_id="z")] * (sys.argv[1] == "100")
 day = dataclasses.replace(village, network=None, carbon=None, members=(*village.members, *added))
-try:
-    from gridpact.simulation.study import run_study
-    work = lambda: run_study(day).sum_tables()
-except ImportError:
-    work = lambda: run_scenario(day, None, engine="memory")
+work = lambda: run_study(day).sum_tables()
 work()  # A sweep pays for imports and for reading the data files only once.
 started = time.process_time()
 work()
@@ -58,7 +53,7 @@ print(time.process_time() - started)
 """
 LEARNING = """
 import dataclasses, sys, gridpact
-from gridpact.inputs import builtin_scenario
+from gridpact.simulation.scenario import builtin_scenario
 village = dataclasses.replace(builtin_scenario(), days=7)
 members = [member.participant_id for member in village.members[: int(sys.argv[1])]]
 env, steps = gridpact.parallel_env(village, members=members), 0
@@ -204,38 +199,33 @@ def time_network(source: Path) -> Figures:
     return {"orders/s": float(rate), "processor s": float(spent_s)}
 
 
-def time_idle(source: Path, cometbft: Path) -> Figures:
+def time_idle(source: Path) -> Figures:
     """Leave four CometBFT validators without work, and count all processes of each."""
-    os.environ[SETTING] = str(cometbft)
     return {"s per day": float(run_python(source, "-c", IDLE).split()[-1])}
 
 
-def time_commits(source: Path, cometbft: Path) -> Figures:
+def time_commits(source: Path) -> Figures:
     """Commit orders on four CometBFT validators: after pauses, one after another, and in bulk."""
-    os.environ[SETTING] = str(cometbft)
     figures = map(float, run_python(source, "-c", COMMITS).split()[-3:])
     return dict(zip(("ms, single", "ms, in turn", "orders/s"), figures, strict=True))
 
 
-def list_cases(ours: Path, earlier: Path, earlier_cometbft: Path | None) -> dict[str, Case]:
-    """Return all cases by name, given the two source folders and the earlier one's CometBFT."""
-    timers = {"run": time_run, "study": time_study, "close": time_close, "pbft": time_network}
+def list_cases(ours: Path, earlier: Path) -> dict[str, Case]:
+    """Return all cases by name, given the two source folders."""
+    timers = {
+        "run": time_run,
+        "study": time_study,
+        "close": time_close,
+        "pbft": time_network,
+        "sweep": time_sweep,
+        "learning": partial(time_learning, members=99),
+        "learning-one": partial(time_learning, members=1),
+        "cometbft-idle": time_idle,
+        "cometbft-commits": time_commits,
+    }
     cases = {name: Case(partial(f, ours), partial(f, earlier)) for name, f in timers.items()}
-    # Version 0.1 has no learning environments, and its sweeps run on a ledger.
-    if any((earlier / "gridpact/apps" / name).exists() for name in ("learning", "api/training")):
-        for name, timer in {
-            "sweep": time_sweep,
-            "learning": partial(time_learning, members=99),
-            "learning-one": partial(time_learning, members=1),
-        }.items():
-            cases[name] = Case(partial(timer, ours), partial(timer, earlier))
     cases["assume"] = Case(partial(time_study, ours, 100), partial(time_assume, 100))
     cases["assume-one-operator"] = Case(partial(time_study, ours, 100), partial(time_assume, 1))
-    if earlier_cometbft is not None:
-        for name, f in {"cometbft-idle": time_idle, "cometbft-commits": time_commits}.items():
-            cases[name] = Case(
-                partial(f, ours, find_program().absolute()), partial(f, earlier, earlier_cometbft)
-            )
     return cases
 
 
@@ -257,14 +247,9 @@ def print_comparison(name: str, case: Case, rounds: int) -> None:
 def main() -> None:
     """Unpack the earlier commit, and compare the chosen cases."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("cases", nargs="*", metavar="CASE", help="by default, all")
-    parser.add_argument("--commit", default="583b1d35")
+    parser.add_argument("cases", nargs="*", metavar="CASE", help="by default, all but cometbft-*")
+    parser.add_argument("--commit", default="d757e329f")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument(
-        "--cometbft",
-        type=lambda text: Path(text).absolute(),
-        help="the earlier commit's CometBFT executable, which the cases cometbft-* need",
-    )
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
@@ -273,12 +258,12 @@ def main() -> None:
         git = ["git", "-C", ROOT, "archive", "--output", archive, options.commit, "src"]
         subprocess.run(git, check=True)
         shutil.unpack_archive(archive, options.commit)
-        cases = list_cases(*sources, options.cometbft)
+        cases = list_cases(*sources)
         if unknown := set(options.cases) - set(cases):
             parser.error(f"unknown case {min(unknown)}; choose from {', '.join(cases)}")
         run_python(Path(), "-m", "compileall", "-q", *sources)
         print(f"{'case':<20}{'unit':<12}{'ours':>10}{'baseline':>10}{'gain':>8}  range")
-        for name in options.cases or cases:
+        for name in options.cases or [name for name in cases if "cometbft" not in name]:
             print_comparison(name, cases[name], options.rounds)
 
 

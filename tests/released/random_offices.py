@@ -1,4 +1,4 @@
-"""Writer of random community folders. `migration.py` runs it on an earlier commit and its drivers.
+"""Writer of random community folders. `migration.py` runs it on 0.7.0 or a later commit.
 
 A community begins as a sequence of the stateful tests. It then gets two runs of payments, with the
 events that those tests lack, and is copied after each of them, while amounts are still open.
@@ -22,15 +22,15 @@ from tests.properties.office_driver import Sequence
 from tests.released.accounts import read_accounts
 
 from gridpact.community.actions.execution import Request, perform
-from gridpact.community.actions.opening_balances import SetOpeningBalances
 from gridpact.community.actions.payments import UndoBookings, WithdrawBankFile
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
+from gridpact.community.actions.payments.unexecuted import MarkNotExecuted
 from gridpact.community.actions.types import Session
-from gridpact.community.actions.unexecuted import MarkNotExecuted
-from gridpact.community.membership.directory import read_people
+from gridpact.community.billing.issue_log import issued_documents
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.payments import balances
 from gridpact.community.payments.batches import prepare
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError
 
 KINDS = (*[Sequence] * 5, *MISTAKES, MarketSequence, MISTAKES[0])
@@ -182,7 +182,7 @@ def write_offices(targets: list[Path], seed: int) -> None:
 
 if __name__ == "__main__":
     # Typesetting takes most of the time and decides no amount.
-    with patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF"):
+    with patch("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF"):
         for number in range(0, int(sys.argv[2]), 2):
             folders = [Path(sys.argv[1], f"{number + offset:03}") for offset in (0, 1)]
             if not (folders[-1] / "expected.json").exists():
