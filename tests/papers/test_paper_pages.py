@@ -132,7 +132,7 @@ def test_the_readme_has_one_example_of_each_page(key):
     ("line", "wrong"),
     [
         ("gridpact lab simulate raft", "simulate"),
-        ("gridpact study tracing", "study"),  # a former spelling
+        ("gridpact study tracing", "study"),  # the group is missing
         ("gridpact market clear requests FILE", "requests"),
         ("gridpact lab study carbon", "carbon"),
         ("gridpact run --verbose", "--verbose"),

@@ -11,12 +11,8 @@ from tools.reference.markdown import format_table
 
 
 def describe_commands(cli: Any) -> Iterator[str]:
-    """Yield the Markdown blocks of the reference: an overview, each command, and former names."""
+    """Yield the Markdown blocks of the reference: an overview, and each command."""
     yield from _describe_group(cli, "gridpact", 2)
-    yield "## Former spellings"
-    yield "These spellings of versions 0.1 and 0.2 keep working, but `--help` does not list them."
-    rows = ((f"`gridpact {old}`", f"`gridpact {new}`") for old, new in cli.former_spellings.items())
-    yield format_table(("Former spelling", "Command"), rows)
 
 
 def _describe_group(group: Any, prefix: str, level: int) -> Iterator[str]:

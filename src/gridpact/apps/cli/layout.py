@@ -9,7 +9,7 @@ from typing import Any
 import typer
 from typer.core import TyperCommand, TyperGroup
 
-from gridpact.apps.cli.tree import ROOT, Command, Group, list_former_spellings
+from gridpact.apps.cli.tree import ROOT, Command, Group
 
 TYPED_WORDS = "gridpact.typed_words"
 """The key in a context's `meta` of the words after the command's name."""
@@ -60,9 +60,6 @@ class _Group(TyperGroup):
 class LazyGroup(_Group):
     """A group of the tree; by default its root."""
 
-    former_spellings = list_former_spellings()
-    """Read by the command reference, which gets this group and does not import the command line."""
-
     def __init__(self, group: Group = ROOT, **settings: Any) -> None:
         super().__init__(**settings)
         self._group = group
@@ -99,13 +96,9 @@ def _suggest(group: Group, typed: str) -> list[str]:
     from difflib import get_close_matches
 
     spellings = {name: [name] for name in group.visible}
-    for path, command in group.walk():
+    for path, _ in group.walk():
         if len(path) > 1:
             spellings.setdefault(path[-1], []).append(" ".join(path))
-        if command.former:
-            spellings.setdefault(command.former, []).append(" ".join(path))
-    if "pay" in group.hidden:
-        spellings["pay"] = ["bank"]
     words = [typed] if typed in spellings else get_close_matches(typed, spellings)
     return list(dict.fromkeys(spelling for word in words for spelling in spellings[word]))[:3]
 

@@ -1,4 +1,4 @@
-"""The tree of commands: their names, headings, summaries, code and former spellings.
+"""The tree of commands: their names, headings, summaries and code.
 
 To add a command, add a row. Its docstring is the text of its own `--help`.
 """
@@ -16,8 +16,6 @@ class Command(NamedTuple):
     """Import path of its function or Typer application, below `gridpact.apps.cli`."""
     summary: str
     """Its line in the list of commands, which must fit into 80 columns with the name."""
-    former: str = ""
-    """The top-level name that it had up to version 0.2, which remains as a hidden alias."""
     parsing: Mapping[str, bool] = {}
     """Settings of Click's context, for a command that takes words which it does not declare."""
 
@@ -34,7 +32,7 @@ class Group(NamedTuple):
     panels: Mapping[str, Mapping[str, Command | Group]]
     """Its visible commands by heading and name, in the order of `--help`."""
     hidden: Mapping[str, Command] = {}
-    """Former spellings, which keep working but are never shown, suggested or completed."""
+    """Commands that only other programs run, which are never shown, suggested or completed."""
     details: str = ""
     """Markdown that its own `--help` shows between the summary and the commands."""
 
@@ -311,7 +309,6 @@ _COMMUNITY = Group(
             ),
         },
     },
-    hidden={"pay": Command("office.payments.pay:pay", "")},
     details=(
         "An ordinary month needs four commands: `import` reads the meter files, `status` shows "
         "what is missing, `run` issues and sends the invoices and writes the bank files, and "
@@ -323,23 +320,13 @@ _MARKET = Group(
     "Clear, route or trace a single case, without a scenario.",
     {
         "Commands": {
-            "clear": Command(
-                "markets.clear:clear",
-                "Clear one market on your own file of orders.",
-                former="clear",
-            ),
-            "route": Command(
-                "energy.route:route", "Route one slot's trades over a network.", former="route"
-            ),
+            "clear": Command("markets.clear:clear", "Clear one market on your own file of orders."),
+            "route": Command("energy.route:route", "Route one slot's trades over a network."),
             "trace": Command(
-                "energy.trace:trace",
-                "Trace carbon from sources to loads through power flows.",
-                former="trace",
+                "energy.trace:trace", "Trace carbon from sources to loads through power flows."
             ),
             "outsource": Command(
-                "energy.outsource:outsource",
-                "Delegate carbon tracing to untrusted providers.",
-                former="outsource",
+                "energy.outsource:outsource", "Delegate carbon tracing to untrusted providers."
             ),
         },
     },
@@ -350,75 +337,49 @@ _LEDGER = Group(
     {
         "Audit and proofs": {
             "audit": Command(
-                "proofs.audit:audit",
-                "Re-execute a ledger, and compare with the stored results.",
-                former="audit",
+                "proofs.audit:audit", "Re-execute a ledger, and compare with the stored results."
             ),
             "prove": Command(
-                "proofs.audit:prove",
-                "Write a proof that `gridpact verify` checks offline.",
-                former="prove",
+                "proofs.audit:prove", "Write a proof that `gridpact verify` checks offline."
             ),
             "checker": Command(
-                "proofs.checker:checker",
-                "Write a page on which members verify their invoices.",
-                former="checker",
+                "proofs.checker:checker", "Write a page on which members verify their invoices."
             ),
         },
         "Personal data and snapshots": {
-            "export": Command(
-                "proofs.personal_data:export",
-                "Export all data of one participant.",
-                former="export",
-            ),
+            "export": Command("proofs.personal_data:export", "Export all data of one participant."),
             "forget": Command(
                 "proofs.personal_data:forget",
                 "Close a participant's account, and erase their data.",
-                former="forget",
             ),
             "snapshot": Command(
                 "proofs.personal_data:snapshot",
                 "Save a ledger's current state without its history.",
-                former="snapshot",
             ),
             "from-snapshot": Command(
                 "proofs.personal_data:restore",
                 "Start a new ledger from a snapshot (not from a backup).",
-                former="restore",
             ),
         },
         "Registries and offers": {
             "certificates": Command(
-                "registries.certificates:certificates",
-                "Inspect and reconcile green certificates.",
-                former="certificates",
+                "registries.certificates:certificates", "Inspect and reconcile green certificates."
             ),
             "allowances": Command(
-                "registries.allowances:allowances",
-                "Show each carbon cycle's allowances and fines.",
-                former="allowances",
+                "registries.allowances:allowances", "Show each carbon cycle's allowances and fines."
             ),
             "offers": Command(
-                "markets.bilateral:offers",
-                "List the open offers of bilateral contracts.",
-                former="offers",
+                "markets.bilateral:offers", "List the open offers of bilateral contracts."
             ),
         },
         "Parent chain": {
-            "parent": Command(
-                "validators.parent:parent",
-                "Found a parent chain, or apply to one.",
-                former="parent",
-            ),
+            "parent": Command("validators.parent:parent", "Found a parent chain, or apply to one."),
             "anchor": Command(
-                "validators.anchor:anchor",
-                "Record a ledger's block hashes on its parent chain.",
-                former="anchor",
+                "validators.anchor:anchor", "Record a ledger's block hashes on its parent chain."
             ),
             "report-fork": Command(
                 "validators.anchor:report_fork",
                 "Report two blocks of the same height to the parent chain.",
-                former="report-fork",
             ),
         },
     },
@@ -429,53 +390,41 @@ _VALIDATOR = Group(
     {
         "Set up": {
             "devnet": Command(
-                "validators.devnet:devnet",
-                "Run a test network of validators on this machine.",
-                former="devnet",
+                "validators.devnet:devnet", "Run a test network of validators on this machine."
             ),
             "join": Command(
-                "validators.membership:join",
-                "Create a validator, and a file that introduces it.",
-                former="join",
+                "validators.membership:join", "Create a validator, and a file that introduces it."
             ),
             "admit": Command(
                 "validators.membership:admit",
                 "Add a peer to a validator of a network without seats.",
-                former="admit",
             ),
         },
         "Monitor": {
             "doctor": Command(
                 "validators.doctor:doctor",
                 "Diagnose consensus, clocks, ports, keys, disk and versions.",
-                former="doctor",
             ),
-            "alerts": Command(
-                "validators.node:alerts", "Print alert rules for Prometheus.", former="alerts"
-            ),
+            "alerts": Command("validators.node:alerts", "Print alert rules for Prometheus."),
         },
         "Govern": {
             "proposal": Command(
                 "validators.proposals:proposal",
                 "Propose and approve changes of terms, roles and validators.",
-                former="proposal",
             ),
             "approval": Command(
                 "validators.approvals:approval",
                 "Approve the office's bookings, readings and change notices.",
-                former="approval",
             ),
         },
         "Keys": {
             "signer": Command(
                 "validators.node:signer",
                 "Manage the key that signs blocks, and double-sign protection.",
-                former="signer",
             ),
             "duty-key": Command(
                 "validators.duty_key:duty_key",
                 "Replace the key that votes on proposals and runs the market.",
-                former="duty-key",
             ),
         },
     },
@@ -514,52 +463,34 @@ _LAB = Group(
     "Test papers' claims, run benchmarks, and inject faults.",
     {
         "Measure": {
-            "study": Command(
-                "lab.study:study",
-                "Test a paper's claims, and compare the figures.",
-                former="study",
-            ),
-            "bench": Command("lab.bench:bench", "Run performance benchmarks.", former="bench"),
+            "study": Command("lab.study:study", "Test a paper's claims, and compare the figures."),
+            "bench": Command("lab.bench:bench", "Run performance benchmarks."),
             "load-test": Command(
-                "validators.node:load",
-                "Measure a running network's throughput and latency.",
-                former="load",
+                "validators.node:load", "Measure a running network's throughput and latency."
             ),
         },
         "Test under faults": {
             "consensus": Command(
-                "lab.simulate:simulate",
-                "Test a consensus protocol under simulated faults.",
-                former="simulate",
+                "lab.simulate:simulate", "Test a consensus protocol under simulated faults."
             ),
             "replay": Command(
-                "lab.replay:replay",
-                "Replay validators' recorded events, and compare the states.",
-                former="replay",
+                "lab.replay:replay", "Replay validators' recorded events, and compare the states."
             ),
-            "fuzz": Command(
-                "lab.faults:fuzz", "Check that invalid transactions change nothing.", former="fuzz"
-            ),
+            "fuzz": Command("lab.faults:fuzz", "Check that invalid transactions change nothing."),
             "crash-test": Command(
-                "lab.faults:kill",
-                "Kill a ledger's process, and check that no write is lost.",
-                former="kill",
+                "lab.faults:kill", "Kill a ledger's process, and check that no write is lost."
             ),
             "chaos": Command(
-                "lab.chaos:chaos",
-                "Crash, pause and partition real validators under load.",
-                former="chaos",
+                "lab.chaos:chaos", "Crash, pause and partition real validators under load."
             ),
             "rehearse": Command(
-                "lab.rehearse:rehearse",
-                "Trade on real validators, and recompute every invoice.",
-                former="rehearse",
+                "lab.rehearse:rehearse", "Trade on real validators, and recompute every invoice."
             ),
         },
     },
 )
 
-_TOP = Group(
+ROOT = Group(
     "A local electricity market on a blockchain.",
     {
         "For researchers: simulate markets": {
@@ -610,35 +541,4 @@ _TOP = Group(
         },
     },
 )
-
-ROOT = _TOP._replace(hidden={item.former: item for _, item in _TOP.walk() if item.former})
 """All commands of `gridpact`."""
-
-MOVED = {item.former: " ".join(path) for path, item in ROOT.walk() if item.former}
-"""Today's spelling of each former top-level command."""
-
-PAY_ACTIONS = {
-    "FILE...": "import FOLDER FILE...",
-    "": "sepa FOLDER",
-    "--list": "list FOLDER",
-    "--unmatched": "list FOLDER --unmatched",
-    "--for ID=INVOICE": "assign FOLDER ID=INVOICE",
-    "--ignore ID": "ignore FOLDER ID",
-    "--duplicate ID": "duplicate FOLDER ID",
-    "--undo ID": "undo FOLDER ID",
-    "--refund INVOICE": "refund FOLDER INVOICE",
-    "--write-off INVOICE": "write-off FOLDER INVOICE",
-    "--reason ID=CODE": "return-reason FOLDER ID=CODE",
-    "--not-at-bank FILE": "withdraw FOLDER FILE",
-    "--not-executed INVOICE": "not-executed FOLDER INVOICE",
-}
-"""The words after `community bank`, by the words that followed the folder in the former `pay`."""
-
-
-def list_former_spellings() -> dict[str, str]:
-    """Return today's command line for each former one, both without the program's name."""
-    actions = {
-        f"community pay FOLDER {old}".strip(): f"community bank {new}"
-        for old, new in PAY_ACTIONS.items()
-    }
-    return dict(sorted(MOVED.items())) | actions

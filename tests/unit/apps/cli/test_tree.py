@@ -1,7 +1,6 @@
-"""The tree of commands: what is visible, former spellings, suggestions and shell completion."""
+"""The tree of commands: what is visible, suggestions and shell completion."""
 
 import ast
-import inspect
 import os
 import re
 import subprocess
@@ -15,15 +14,9 @@ from tools.reference.commands import describe_commands
 from typer.main import get_command
 
 from gridpact.apps.cli import app
-from gridpact.apps.cli.office.payments import bank
-from gridpact.apps.cli.tree import MOVED, PAY_ACTIONS, ROOT, list_former_spellings
-from gridpact.community.actions.payments import bank as payments
+from gridpact.apps.cli.tree import ROOT
 
 REPOSITORY = Path(__file__).parents[4]
-LISTS_OF_ALIASES = {
-    REPOSITORY / "src/gridpact/apps/cli/tree.py",
-    REPOSITORY / "docs/reference/public-interface.md",
-}
 GROUPS = ["", "community", "community bank", "market", "ledger", "validator", "lab"]
 
 
@@ -39,17 +32,18 @@ def list_visible(words):
     return [name for name in group.list_commands(None) if not group.get_command(None, name).hidden]
 
 
-def describe(command):
-    """Return the functions and parameters of a command and of its subcommands."""
-    function = command.callback and inspect.unwrap(command.callback)
-    children = {name: describe(child) for name, child in getattr(command, "commands", {}).items()}
-    return function, [param.opts for param in command.params], children
-
-
 def test_at_most_seventeen_commands_are_visible():
     assert len(list_visible("")) <= 17
     assert list_visible("community")[:2] == ["try", "init"]
-    assert "pay" in set(find("community").list_commands(None)) - set(list_visible("community"))
+
+
+def test_only_the_packages_update_is_hidden():
+    hidden = [
+        f"{group} {name}"
+        for group in (*GROUPS, "server")
+        for name in set(find(group).list_commands(None)) - set(list_visible(group))
+    ]
+    assert hidden == ["server update"]
 
 
 def test_the_help_of_community_begins_with_the_commands_of_a_month():
@@ -66,59 +60,15 @@ def test_each_summary_fits_on_one_line_of_80_columns(group):
     assert max(map(len, names)) + longest + len("│    │") <= 80
 
 
-@pytest.mark.parametrize(("old", "new"), MOVED.items())
-def test_a_former_name_is_a_hidden_alias(old, new):
-    assert old in get_command(app).list_commands(None)
-    assert (find(old).hidden, find(new).hidden) == (True, False)
-    assert describe(find(old)) == describe(find(new))
-
-
-@pytest.mark.parametrize(("old", "new"), PAY_ACTIONS.items())
-def test_each_form_of_pay_does_the_same_as_its_bank_command(old, new, monkeypatch):
-    class ReachedError(BaseException):
-        pass
-
-    class Runner:
-        office = None
-
-        def __init__(self, _command, *arguments, **options):
-            self.settings = arguments, options
-
-        def run(self, action):
-            fields = {name: value or None for name, value in vars(action).items()}
-            raise ReachedError(self.settings, type(action), fields)
-
-    def list_entries(folder, **options):
-        raise ReachedError(folder, options)
-
-    def reach(words):
-        options = "--json" if new.startswith("list") else "--strict"
-        with pytest.raises(ReachedError) as reached:
-            call("community", *words.split(), options)
-        return reached.value.args
-
-    monkeypatch.setattr(bank, "Runner", Runner)
-    monkeypatch.setattr(bank, "open_office", lambda folder: folder)
-    monkeypatch.setattr(bank, "_list_entries", list_entries)
-    monkeypatch.setattr("gridpact.community.payments.balances.unconfirmed_refunds", lambda _: {})
-    assert reach(f"pay FOLDER {old}") == reach(f"bank {new}")
-    decisions = {"assign": "paid", "ignore": "ignored", "duplicate": "duplicates"}
-    if field := decisions.get(new.split()[0]):
-        _, kind, fields = reach(f"bank {new}")
-        assert (kind, bool(fields[field])) == (payments.BookPayments, True)
-
-
 @pytest.mark.parametrize(
     ("typed", "suggested"),
     [
         ("audti", "ledger audit"),
         ("comunity", "community"),
         ("backup", "community backup"),
-        ("simulat", "lab consensus"),
-        ("community pya", "bank"),
+        ("audit", "ledger audit"),
+        ("load", "lab load-test"),
         ("community refund", "bank refund"),
-        ("ledger restore", "from-snapshot"),
-        ("lab kill", "crash-test"),
     ],
 )
 def test_a_mistyped_command_gets_visible_suggestions(typed, suggested):
@@ -126,7 +76,6 @@ def test_a_mistyped_command_gets_visible_suggestions(typed, suggested):
     assert result.code == 2
     _, *suggestions = re.findall(r"'([^']+)'", " ".join(result.err.split("Error")[1].split()))
     assert suggestions[0] == suggested
-    assert not set(suggestions) & {*MOVED, "pay"}
 
 
 @pytest.mark.parametrize("name", ["usb", "usb/sonnfeld-1", "backup.zip"])
@@ -136,19 +85,16 @@ def test_a_backup_given_as_a_snapshot_leads_to_the_page_on_backups(tmp_path, nam
     with ZipFile(tmp_path / "backup.zip", "w") as archive:
         archive.writestr("sonnfeld/community.toml", "")
     for more in ([], ["new"]):
-        result = call("restore", name, *more, cwd=tmp_path)
+        result = call("ledger", "from-snapshot", name, *more, cwd=tmp_path)
         assert result.code == 2
         assert "gridpact manual backups" in " ".join(result.err.split())
     assert not (tmp_path / "new").exists()
 
 
-def test_the_reference_describes_visible_commands_and_ends_with_former_spellings():
-    *blocks, table = describe_commands(get_command(app))
+def test_the_reference_describes_every_visible_command():
+    blocks = describe_commands(get_command(app))
     headings = {block.split("`")[1] for block in blocks if re.match("#+ `", block)}
     assert headings >= {" ".join(["gridpact", *path]) for path, _ in ROOT.walk()}
-    for old, new in list_former_spellings().items():
-        assert f"gridpact {old}" not in headings
-        assert f"| `gridpact {old}` | `gridpact {new}` |" in table
 
 
 def complete(shell, line):
@@ -198,8 +144,6 @@ def test_completion_offers_options_and_the_commands_of_nested_groups(line, expec
 def read_texts(path):
     """Return a file's text or, of Python source, its strings with their parts joined."""
     text = path.read_text("utf-8")
-    if path.name == "commands.md":
-        return text.partition("## Former spellings")[0]
     if path.suffix != ".py" or "gridpact" not in text:
         return text
     nodes = ast.walk(ast.parse(text))
@@ -215,11 +159,13 @@ def read_texts(path):
     [("src", "deploy", "examples", "Makefile"), ("docs", "README.md", "CONTRIBUTING.md")],
     ids=["messages", "manual"],
 )
-def test_no_text_uses_a_hidden_spelling(places):
-    hidden = re.compile(
+def test_no_text_leaves_out_the_group_of_a_command(places):
+    groups = "market", "ledger", "validator", "lab"
+    names = {path[1] for path, _ in ROOT.walk() if path[0] in groups} - set(ROOT.visible)
+    ungrouped = re.compile(
         # "a gridpact snapshot" is prose, and "the line `gridpact snapshot`" begins a file.
-        rf"(?<!\ba )(?<!line `)(?<![\w.-])gridpact(?: -v| --verbose)?\s+(?:{'|'.join(MOVED)})"
-        r"(?![\w-])|(?:gridpact |`|\0)community\s+pay\b|`pay --"
+        rf"(?<!\ba )(?<!line `)(?<![\w.-])gridpact(?: -v| --verbose)?\s+(?:{'|'.join(names)})"
+        r"(?![\w-])"
     )
     suffixes = {".py", ".md", ".html", ".po", ".toml", ".yml", ".ipynb", ".service", ".js"}
     paths = [REPOSITORY / place for place in places if (REPOSITORY / place).is_file()]
@@ -228,7 +174,6 @@ def test_no_text_uses_a_hidden_spelling(places):
     uses = [
         (str(path.relative_to(REPOSITORY)), use)
         for path in paths
-        if path not in LISTS_OF_ALIASES
-        for use in hidden.findall(read_texts(path))
+        for use in ungrouped.findall(read_texts(path))
     ]
     assert uses == []
