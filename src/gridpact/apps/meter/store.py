@@ -526,7 +526,3 @@ class MeterStore:
             Register(Direction(direction), name): Boundary(at_s, total, bool(estimated), bool(lost))
             for _, direction, name, total, estimated, lost in rows
         }
-
-
-Kept = MeterStore
-"""The name under which version 0.1 released the class."""

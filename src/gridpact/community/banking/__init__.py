@@ -1,6 +1,5 @@
 """Bank formats: SEPA files for direct debits and payouts, and statements matched to invoices."""
 
-from gridpact.community.banking.attempts import underway
 from gridpact.community.banking.items import (
     BankRow,
     Batch,
@@ -27,5 +26,4 @@ __all__ = [
     "open_items",
     "read_bank_file",
     "sepa_files",
-    "underway",
 ]

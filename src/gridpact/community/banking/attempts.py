@@ -168,25 +168,3 @@ def _is_execution(row: BankRow, item: BatchItem, batch: Batch) -> bool:
 def sum_underway(attempts: Iterable[Attempt]) -> int:
     """Return the cents that were sent to the bank and are not booked yet."""
     return sum(attempt.item.cents for attempt in attempts if not attempt.is_booked)
-
-
-def underway(
-    reference: str, batches: Iterable[Batch], payments: Iterable[Payment]
-) -> tuple[list[tuple[date, int]], dict[str, str]]:
-    """Return a reference's transactions that are not booked yet, and its returns.
-
-    Returns:
-        The execution date and cents of each transaction that is not booked yet, and a text for
-        each mandate or IBAN that was used. The text describes the return that stops `sepa_files`
-        from using it again for this reference; it is empty if there was none.
-    """
-    attempts = trace_attempts(batches, payments).get(reference, [])
-    stopped = {}
-    for attempt in attempts:
-        stopped[attempt.item.route] = ""
-        if (row := attempt.returned) and row.reason != "AM04":
-            event = f"came back on {row.day} {row.reason}".strip()
-            remedy = "ask the member to pay by bank transfer, or use another mandate or IBAN"
-            stopped[attempt.item.route] = f"{event}; {remedy}"
-    pending = [(attempt.day, attempt.item.cents) for attempt in attempts if not attempt.is_booked]
-    return pending, stopped

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 CODE = "retail_without_vat"
 _STEP_MICRO = 100
-"""Suggested prices are rounded down to a hundredth of a cent, so that buyers never pay more."""
+"""The price with VAT is rounded to a hundredth of a cent."""
 
 
 def check_retail_vat(
@@ -38,7 +38,6 @@ def check_retail_vat(
         return []
     net = retail_micro_per_kwh or settings.prices.get_comparison(day).retail
     gross_permille = PERMILLE + rate_permille
-    reduced = _STEP_MICRO * floor_divide(net * PERMILLE, gross_permille * _STEP_MICRO)
     # A move takes the VAT off 32 cents, and adding it to 26.6666 must not show 31.9999.
     scale = PERMILLE * _STEP_MICRO
     gross = _STEP_MICRO * floor_divide(net * gross_permille + scale // 2, scale)
@@ -51,6 +50,4 @@ def check_retail_vat(
         rate=Decimal(rate_permille) / 10,
         gross=Decimal(cents_text(gross)),
     )
-    # Only programs get this released value: as advice, it would take the VAT off twice.
-    text.parameters["reduced"] = Decimal(cents_text(reduced))
     return [Finding(CODE, settings.get_warning_level(CODE), text)]

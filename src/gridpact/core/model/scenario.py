@@ -18,36 +18,11 @@ from gridpact.core.model.certificates import Scheme
 from gridpact.core.model.devices import Weather
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.model.grid_terms import GridCharges, ImportLimit
-from gridpact.core.model.members import (  # noqa: F401 - released under this module
-    METER_SUFFIX,
-    SUN,
-    AccountMode,
-    AccountPolicy,
-    AgentPolicy,
-    DeferrablePattern,
-    HomePattern,
-    Member,
-    Plant,
-    Quoting,
-    VehiclePattern,
-)
+from gridpact.core.model.members import Member
 from gridpact.core.model.price_series import PriceSeries
-from gridpact.core.model.profiles import (  # noqa: F401 - released under this module
-    DataPolicy,
-    IntervalLabel,
-    LongColumns,
-    ProfileLayout,
-    Profiles,
-    ProfileSource,
-    ProfileUnit,
-    Repeats,
-    SlotPrices,
-)
+from gridpact.core.model.profiles import Profiles, ProfileSource
 from gridpact.core.model.routes import RoutingMethod
-from gridpact.core.model.tariffs import (  # noqa: F401 - released under this module
-    Tariff,
-    TariffWindow,
-)
+from gridpact.core.model.tariffs import Tariff
 
 OPERATOR = "operator"
 """Party id of the operator in simulated runs."""

@@ -205,23 +205,6 @@ class LedgerTables:
         rows = self._rows(query, period) if self._has_archive() else []
         return [ArchivedEntry(*row) for row in rows]
 
-    def state_rows(self, state: str = "state") -> dict[str, tuple[str, bytes, bytes]]:
-        """Return the undecoded state rows by key as (table, salt, value), for auditing.
-
-        Args:
-            state: `state` for the current state, or `base_state` for the base.
-        """
-        private = f"private_{state}"
-        rows: dict[str, tuple[str, bytes, bytes]] = {
-            key: (state, b"", value)
-            for key, value in self._rows(f"SELECT key, value FROM {state}")  # noqa: S608
-        }
-        for key, salt, value in self._rows(f"SELECT key, salt, value FROM {private}"):  # noqa: S608
-            if key in rows:
-                raise StoreError(f"{self.folder}: state row {key!r} occurs twice")
-            rows[key] = (private, salt, value)
-        return rows
-
     def first_rows(self) -> dict[str, bytes]:
         """Return the state from which an audit starts if the ledger was restored from a snapshot.
 

@@ -18,7 +18,6 @@ from gridpact.core.errors import InputError, InvariantError, Problem, invariant
 from gridpact.core.model.assets import HomePlan, HomeSlot, PlanPrices, utc_text
 from gridpact.core.model.slots import row_of
 from gridpact.core.units import QUANTITY_MAX, UWH_PER_WH
-from gridpact.operations.agents.storage import Step
 from gridpact.simulation.agents.commands import Commands
 from gridpact.simulation.agents.fleet import Fleet
 from gridpact.simulation.agents.planned_home import PlannedHome
@@ -248,18 +247,6 @@ class HomePlanner(HomeControls):
         flows = fleet.deliver(*np.array([[pv_wh - load_wh], [unmatched_wh], [0]], np.int64))
         fleet.get_state(0)  # The caller may have kept the state, and expects it to advance.
         return _split_flows(flows, start_s, load_wh, pv_wh, self._planned.shortfalls[known:])
-
-    def deliver_battery(
-        self, start_s: int, surplus_wh: int, unmatched_wh: int
-    ) -> tuple[int, Step, tuple[Shortfall, ...]]:
-        """Dispatch a slot like `deliver`, given the generation minus the load.
-
-        Returns:
-            The metered energy, the battery's step, and the shortfalls.
-        """
-        load_wh, pv_wh = max(0, -surplus_wh), max(0, surplus_wh)
-        slot = self.deliver(start_s, load_wh, pv_wh, unmatched_wh=unmatched_wh)
-        return slot.net_wh, Step(*(getattr(slot, name) for name in Step._fields)), slot.shortfalls
 
 
 def _split_flows(

@@ -40,7 +40,7 @@ def check_close(community):
 def test_each_step_up_to_the_first_invoice_gives_the_price_with_vat(community, tmp_path):
     assert select(check_close(community)) == []
     (finding,) = charge_vat(community)
-    assert finding.values == {"net": "32", "rate": "20", "gross": "38.4", "reduced": "26.66"}
+    assert finding.values == {"net": "32", "rate": "20", "gross": "38.4"}
     table = tmp_path / "more.csv"
     table.write_text(TABLE.replace("Ada Moser", "Ada Kern"), "utf-8")
     assert select(community.apply(ImportMembers(table)).findings) == [("warning", "38.4")]

@@ -14,15 +14,15 @@ from gridpact.core.codec import sha256
 __all__ = ["THEME_COLOUR", "asset_address", "send_asset"]
 
 KINDS = {"css": "text/css", "js": "text/javascript", "png": "image/png", "svg": "image/svg+xml"}
-STYLESHEET = ("app.css", "style.css")
-"""Current and former file name of the stylesheet, which joins all files of `styles/`."""
+STYLESHEET = "app.css"
+"""File name of the stylesheet, which joins all files of `styles/`."""
 THEME_COLOUR = "#10382a"
 """Colour of the browser's bars around the app: `--band` in base.css."""
 
 
 @cache
 def _read_asset(name: str) -> bytes:
-    if name not in STYLESHEET:
+    if name != STYLESHEET:
         return (files(__name__) / name).read_bytes()
     # The rules of the sections follow those of base.css, so that they can override them.
     sheets = (files(__name__) / "styles").iterdir()
@@ -40,7 +40,7 @@ def asset_address(name: str) -> str:
 async def send_asset(version: FromPath[str], name: FromPath[str]) -> Response[bytes]:
     """Serve a static file with long-lived cache headers."""
     kind = KINDS.get(name.rpartition(".")[2])
-    names = {*STYLESHEET, *(asset.name for asset in files(__name__).iterdir())}
+    names = {STYLESHEET, *(asset.name for asset in files(__name__).iterdir())}
     if kind is None or name not in names:
         raise NotFoundException
     headers = {"cache-control": "public, max-age=31536000, immutable"}

@@ -8,7 +8,6 @@ from litestar import Response, get
 from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromQuery
-from litestar.response import Redirect
 
 from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.apps.web.data.validators import label_validator
@@ -26,10 +25,8 @@ from gridpact.node.rpc.messages import PeerStatus
 
 
 @get("/")
-async def show_market(request: WebRequest, block: FromQuery[int] = 0) -> Response[Any]:
+async def show_market(request: WebRequest) -> Response[Any]:
     """Show the market now or its last day, and the community's own cards."""
-    if block:
-        return Redirect(f"/network/blocks/{block}", status_code=301)
     folder = get_context(request).folder
     peers = None
     if folder.node and folder.paper and "turn" in folder.paper.cards:

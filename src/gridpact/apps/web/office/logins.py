@@ -40,13 +40,18 @@ def show_access(request: WebRequest) -> Response[Any]:
 @post("/members/access", sync_to_thread=True)
 def invite_staff(request: WebRequest) -> Response[Any]:
     """Invite an office user or an auditor, or let one choose a new password."""
-    return _invite_staff(request, get_form(request))
-
-
-@post("/auditors", sync_to_thread=True)
-def invite_auditor(request: WebRequest) -> Response[Any]:
-    """Invite an auditor, at the address of earlier releases."""
-    return _invite_staff(request, Form(get_form(request).values | {"role": Role.AUDITOR}))
+    _authorize(request)
+    form = get_form(request)
+    name, role = form.read_text("name", required=True), form.read_choice("role", LABELS)
+    if form.is_valid:
+        try:
+            if form.read_flag("by_mail"):
+                party = Party(id="", name=name, email=name)
+                return mail_link(request, party, name, Role(role), ACCESS)
+            return show_link(request, name, name, Role(role), ACCESS)
+        except InputError as error:
+            form.add_problems(error, _FIELDS)
+    return _render_access(request, form)
 
 
 @post("/members/access/promote", sync_to_thread=True)
@@ -132,20 +137,6 @@ def _can_require(context: RequestContext) -> bool:
     return bool(
         session and session.is_verified and policy.has_second_factor(accounts, session.account)
     )
-
-
-def _invite_staff(request: WebRequest, form: Form) -> Response[Any]:
-    _authorize(request)
-    name, role = form.read_text("name", required=True), form.read_choice("role", LABELS)
-    if form.is_valid:
-        try:
-            if form.read_flag("by_mail"):
-                party = Party(id="", name=name, email=name)
-                return mail_link(request, party, name, Role(role), ACCESS)
-            return show_link(request, name, name, Role(role), ACCESS)
-        except InputError as error:
-            form.add_problems(error, _FIELDS)
-    return _render_access(request, form)
 
 
 def _change(
@@ -237,6 +228,6 @@ def _render_login(request: WebRequest, account: Account, form: Form) -> Response
 
 
 HANDLERS = [
-    *(show_access, invite_staff, invite_auditor, promote_member),
+    *(show_access, invite_staff, promote_member),
     *(show_login, change_login, remove_access, set_requirement),
 ]

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 
 from babel import Locale
 
-from gridpact.apps.web.words.wording import Wording
 from gridpact.core.text.translation import Translator, list_languages
 
 __all__ = ["LANGUAGES", "Words", "language_for"]
@@ -29,11 +28,6 @@ class Words:
     def translator(self) -> Translator:
         """Translates messages and formats values for this reader."""
         return Translator(self.language, self.country, self.currency)
-
-    @property
-    def writing(self) -> Wording:
-        """Formatter for numbers, amounts and dates in this language."""
-        return Wording(self.translator)
 
 
 def language_for(accepted: str, usual: str) -> str:

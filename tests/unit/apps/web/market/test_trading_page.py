@@ -192,10 +192,8 @@ def test_the_result_of_a_run_shows_its_last_day(tmp_path):
         shared_wh = sum(view.value(key).shared_wh for key in view.keys("shared/"))
     with visit(open_site(village.folder)) as visitor:
         text = read_text(visitor)
-        moved = visitor.get("/?block=7", follow_redirects=False)
     assert f"shared {shared_wh / 1000:.1f} kWh on {village.scenario.first_day.day} " in text
     assert "Gate closes" not in text
-    assert moved.headers["location"] == "/network/blocks/7"
 
 
 def test_the_village_has_own_prices_that_bind_and_a_fuel_that_feeds_in(village):

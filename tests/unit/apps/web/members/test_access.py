@@ -51,7 +51,7 @@ def test_a_members_access_is_removed(office):
 
 def test_staff_are_invited_and_removed(office):
     accounts, page = office.app.state.site.accounts, office.get("/office/members/access")
-    token = read_token(office.post("/office/auditors", data={"name": "anna"}))
+    token = read_token(submit(office, page, "Invite", {"name": "anna", "role": Role.AUDITOR.value}))
     anna = passwords.find_invited(accounts, token, 0)
     assert anna.role is Role.AUDITOR
     office.post("/office/members/m1/invitation")

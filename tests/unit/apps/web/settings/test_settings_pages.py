@@ -139,11 +139,10 @@ def test_the_vat_status_changes_from_its_day(own, office):
 
 
 @pytest.mark.parametrize("was_entered_late", [False, True])
-@pytest.mark.parametrize("released", [{}, {"is_correction": "on"}])
-def test_an_invoiced_day_leads_to_its_correction(own, office, was_entered_late, released):
+def test_an_invoiced_day_leads_to_its_correction(own, office, was_entered_late):
     if was_entered_late:
         save(office, "/prices", shared="14")
-    page = save(office, "/prices", shared="14", since="2026-11-01", **released)
+    page = save(office, "/prices", shared="14", since="2026-11-01")
     assert page.url.path == CORRECTIONS
     assert settled_day(Office.open(own), DECEMBER).price_micro_per_kwh == 140_000
     assert settled_day(Office.open(own), date(2026, 11, 30)).price_micro_per_kwh == 120_000

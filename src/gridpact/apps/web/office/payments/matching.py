@@ -11,7 +11,7 @@ from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.framework.actions import finish, perform
 from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import get_form
-from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.rendering import render
 from gridpact.apps.web.framework.request_context import WebRequest, get_finances
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entries import render_entry
@@ -73,18 +73,6 @@ def assign_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     path = UNMATCHED if get_finances(request).unmatched else PATH
     result = JobResult(message, undo=f"{PATH}/entries/{label}/undo", findings=outcome.findings)
     return finish(request, action.title, path, result)
-
-
-@post("/payments/statements/{key:str}", sync_to_thread=True)
-def decide_entries(request: WebRequest) -> Response[Any]:
-    """Apply the form of earlier releases, which has a field with a target for each entry."""
-    decisions = _sort_decisions({name: v for name, v in get_form(request).values.items() if v})
-    action = BookPayments(**decisions)
-    if question := ask_about_warnings(request, action, UNMATCHED):
-        return question
-    count = len(perform(request, action).result.changes)
-    message = Message("{count} entry was matched.", "{count} entries were matched.", count=count)
-    return redirect(request, UNMATCHED, message)
 
 
 def _sort_decisions(targets: Mapping[str, str]) -> dict[str, Any]:

@@ -38,7 +38,6 @@ def build_part(_: Community) -> Part:
             files.withdraw_file,
             matching.show_unmatched,
             matching.assign_entry,
-            matching.decide_entries,
             opening.show_opening_form,
             opening.save_opening_balances,
             other_entries.show_cash_form,

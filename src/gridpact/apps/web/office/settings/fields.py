@@ -160,8 +160,7 @@ def _move_change(
     if (day := read_since(form)) is None:
         return {}
     # The form proposes a day that is not invoiced, so only an invoiced one was surely entered.
-    # Earlier releases said so with a checkbox.
-    is_meant = day < timeline.unbilled or form.read_flag("is_correction")
+    is_meant = day < timeline.unbilled
     changes, later_days = {}, set()
     for key, (dating, stored) in dated.items():
         steps = list_steps(stored)
