@@ -157,7 +157,7 @@ def test_strangers_numbers_are_stored_as_unmatched_and_decided_without_the_file(
     assert {item["member"] for item in listed[2]["suggestions"]} == {"Ada Moser", "Ben Kern"}
     assert treasurer.bank("ignore E1 E2 --accept transfer_diverted").count("ignored") == 2
     assert "E3  €0.96 on 2026-12-10 (a.csv:4): booked on 2026-0001" in treasurer.bank(
-        "assign E3=2026-0001"
+        "assign E3=2026-0001 --accept transfer_diverted"
     )
     for decision in ("ignore E1 E2", "assign E3=2026-0001"):
         assert treasurer.bank(decision) == "Nothing was changed.\n"
