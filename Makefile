@@ -65,9 +65,10 @@ test-home: .venv/.test $(HOME_PROGRAMS)/.made ## the manual's recipes in real Ho
 	  sh -c 'ip link set lo up && ip route add multicast 224.0.0.0/4 dev lo && exec "$$@"' sh $(BIN)/python -m pytest tests/home/recipes.py $(ARGS)
 test-long: .venv/.test cometbft ethereum ## searches and soaks at their full size
 	GRIDPACT_FULL_SEARCH=1 $(PYTEST) -n auto -m "search or hypothesis" $(ARGS)
-lint: .venv/.check        ## format, lint, types
+lint: .venv/.check        ## format, lint, types, and the imports that the manual shows
 	$(BIN)/ruff format --check && $(BIN)/ruff check
-	$(BIN)/mypy --strict src
+	$(BIN)/python tools/manual_imports.py >.venv/manual_imports.py
+	$(BIN)/mypy --strict src .venv/manual_imports.py
 check: lint test-all      ## what must hold before a change lands
 bench: .venv/.test        ## speed, with the naive baseline timed in the same run
 	$(BIN)/gridpact lab bench $(ARGS)

@@ -19,7 +19,7 @@ from gridpact.markets.bilateral.offers import ContractOffer
 from gridpact.markets.bilateral.terms import ContractBody, ContractTerms, SignedTerms, contract_id
 from gridpact.node import LedgerStore, SimulatedKeys
 from gridpact.node.client.submission import send, simulated_author
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 
 LEDGER, MARKET, SEED = Path("out/deals/ledger"), "village", 1
 NOON_S = int(datetime(2024, 6, 9, 12, tzinfo=ZoneInfo("Europe/Berlin")).timestamp())
@@ -34,7 +34,7 @@ def read_state() -> dict[str, Any]:
 def send_as(party: str, kind: Kind, body: Wire, payload: Wire | None = None) -> None:
     """Sign a transaction with a party's simulated key, send it, and print the verdict."""
     author = simulated_author(read_state(), party, SEED)
-    (verdict,) = send(LEDGER, [Written(author, kind, body, payload)])
+    (verdict,) = send(LEDGER, [TransactionRequest(author, kind, body, payload)])
     print(party, kind.name, verdict.name)
 
 

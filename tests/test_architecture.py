@@ -19,7 +19,6 @@ import pytest
 from tests.support.syntax import nodes_of
 
 from gridpact.apps.cli import tree
-from gridpact.compat.paths import MOVED
 
 SRC = Path(__file__).resolve().parent.parent / "src"
 
@@ -35,7 +34,6 @@ LAYERS = (
     "community",
     "lab",
     "apps",
-    "compat",
 )
 """Package layers, lowest first. Each package imports only those before it."""
 
@@ -170,7 +168,7 @@ def check_layers(module, source, modules):
     problems = []
     for line, target in list_internal_imports(source, modules):
         if target not in modules:
-            problems.append(f"{module}:{line}: {target} is a former path; import the current one")
+            problems.append(f"{module}:{line}: {target} does not exist")
         elif find_layer(target) > find_layer(module):
             problems.append(f"{module}:{line}: {target} lies in a higher layer")
         elif matches(module, ("community",)) and matches(target, ("simulation",)):
@@ -332,10 +330,9 @@ def test_every_module_is_used():
     for command in commands:
         module = command.path.partition(":")[0]
         entry_points |= {module, module.rpartition(".")[0]}
-    released = {f"gridpact.{path}" for path in MOVED.values() if path.startswith("compat.")}
-    # These packages are used through released imports, or started with `python -m`.
+    # This package is started with `python -m`.
     packages = {"gridpact.node.cometbft"}
-    assert find_dead_modules(read_sources(), entry_points | released | packages) == []
+    assert find_dead_modules(read_sources(), entry_points | packages) == []
 
 
 def test_verify_and_the_meter_program_need_only_the_base_dependencies():
@@ -381,7 +378,7 @@ def test_trading_and_auditing_need_nothing_that_only_unix_has(tmp_path, monkeypa
         ("energy.carbon", "def f():\n    from gridpact.ledger import kernel", "higher layer"),
         ("node", "if TYPE_CHECKING:\n    from gridpact import apps", "higher layer"),
         ("community.views.preview", "import gridpact.simulation.scenario", "real bills"),
-        ("node", "from gridpact.codec import encode", "former path"),
+        ("node", "from gridpact.codec import encode", "does not exist"),
         ("markets.blocks.clearing", "import gridpact.markets.blocks.solver.model", "never run"),
     ],
 )

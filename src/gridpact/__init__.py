@@ -6,10 +6,9 @@ nothing but the base dependencies. `docs/how-to/python.md` shows how to use it.
 
 from __future__ import annotations
 
-from importlib import import_module
 from typing import TYPE_CHECKING
 
-from gridpact.compat.finder import install_finder
+from gridpact.core.lazy_exports import export_lazily
 from gridpact.core.version import __version__
 
 if TYPE_CHECKING:
@@ -45,6 +44,8 @@ if TYPE_CHECKING:
     )
     from gridpact.apps.api.community import Community
     from gridpact.apps.client.member import MemberClient
+else:
+    __getattr__, __dir__ = export_lazily(__name__)
 
 __all__ = [
     "CarbonTrace",
@@ -79,26 +80,3 @@ __all__ = [
     "verify_bill",
     "verify_carbon",
 ]
-
-# These need other optional packages than the rest; the client runs on a meter computer.
-_OWN_MODULES = {
-    "Community": "gridpact.apps.api.community",
-    "MemberClient": "gridpact.apps.client.member",
-}
-
-install_finder()
-
-
-def __getattr__(name: str) -> object:
-    """Load the Python interface when one of its names is first used."""
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    package = _OWN_MODULES.get(name, "gridpact.apps.api")
-    value: object = getattr(import_module(package), name)
-    globals()[name] = value
-    return value
-
-
-def __dir__() -> list[str]:
-    """List all names of the package, loaded or not."""
-    return sorted({*globals(), *__all__})

@@ -1,4 +1,4 @@
-"""Recorder of the Python names that the manual and the examples mention, or a package exports."""
+"""Recorder of the Python names that the manual and the examples mention."""
 
 from __future__ import annotations
 
@@ -10,35 +10,19 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from tools.manual_imports import list_imports, read_pages
+from tools.reference.actions import PAGE as ACTIONS_PAGE
+
 import gridpact
 
-ROOT = Path(__file__).parents[2]
-PAGE = ROOT / "docs" / "reference" / "public-interface.md"
-ACTIONS_PAGE = PAGE.with_name("python-actions.md")
-INTERNAL = ("gridpact.apps.cli", "gridpact.lab.")
+CONTRIBUTOR_PAGES = {"architecture.md", "testing.md", "translating.md"}
 
 
-def list_mentioned() -> Iterator[str]:
-    pages = [path for path in ROOT.glob("docs/**/*.md") if path.parent.name != "adr"]
-    pages.remove(PAGE)  # It is written from these names.
-    examples = [
-        path for kind in ("md", "py", "ipynb") for path in ROOT.glob(f"examples/**/*.{kind}")
-    ]
-    for path in (ROOT / "README.md", *pages, *examples):
-        text = path.read_text("utf-8")
-        if path.suffix == ".ipynb":
-            text = "\n".join("".join(cell["source"]) for cell in json.loads(text)["cells"])
-        for module, names in re.findall(r"from (gridpact[\w.]*) import (\([^)]*\)|[^\n`#]*)", text):
-            yield from (f"{module}.{name}" for name in re.findall(r"(\w+)(?: as \w+)?", names))
+def list_mentioned(pages: dict[Path, str]) -> Iterator[str]:
+    yield from (f"gridpact.{name}" for name in gridpact.__all__)
+    for path, text in pages.items():
+        yield from (f"{module}.{name}" for module, name in list_imports(path, text) if name)
         yield from re.findall(r"(?<![\w/.-])gridpact(?:\.[A-Za-z_]\w*)+", text)
-
-
-def list_exported() -> Iterator[str]:
-    modules = pkgutil.walk_packages(gridpact.__path__, "gridpact.")
-    for package in ("gridpact", *(module.name for module in modules if module.ispkg)):
-        if not package.startswith(INTERNAL):
-            exported = getattr(pkgutil.resolve_name(package), "__all__", ())
-            yield from (f"{package}.{name}" for name in exported)
 
 
 def describe(target: object) -> dict[str, object]:
@@ -71,11 +55,15 @@ def read_actions() -> Iterator[tuple[str, dict[str, object]]]:
 
 
 def read_names() -> dict[str, dict[str, object]]:
-    entries = dict(read_actions())
-    for name in sorted({*list_mentioned(), *list_exported()}):
+    pages = {path: text for path, text in read_pages() if path.name not in CONTRIBUTOR_PAGES}
+    words = set(re.findall(r"\w+", "\n".join(pages.values())))
+    entries = {}
+    for name in set(list_mentioned(pages)):
         with suppress(ImportError, AttributeError):  # A file name such as gridpact.service.
-            entries[name] = describe(pkgutil.resolve_name(name))
-    return dict(sorted(entries.items()))
+            entries[name] = entry = describe(pkgutil.resolve_name(name))
+            if "members" in entry:
+                entry["members"] = [member for member in entry["members"] if member in words]
+    return dict(sorted((entries | dict(read_actions())).items()))
 
 
 def record(folder: Path) -> None:

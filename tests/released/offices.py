@@ -25,9 +25,9 @@ from tests.released.community import (
     write_readings,
 )
 
-from gridpact.community.actions.battery_reports import report_battery
+from gridpact.community.actions.trading.battery_reports import report_battery
 from gridpact.community.database.supplier_prices import read_supplier_history
-from gridpact.community.membership.battery_reports import list_battery_reports
+from gridpact.community.members.battery_reports import list_battery_reports
 from gridpact.community.office import MARKET
 from gridpact.core.model import CarbonStatement
 from gridpact.ledger.carbon.corrections import read_corrected_carbon

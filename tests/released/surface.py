@@ -1,16 +1,10 @@
-"""Recorder of a version's commands, routes, keys, columns and codes.
-
-It reads whichever gridpact is on the path, so it imports only the module paths of release 0.1.0,
-which every later version keeps. `python -m tests.released.surface FOLDER` runs it alone.
-"""
+"""Recorder of a version's commands, routes, keys, columns and codes."""
 
 from __future__ import annotations
 
 import ast
 import json
 import os
-import re
-import sys
 from collections.abc import Iterator
 from contextlib import chdir
 from importlib import import_module
@@ -25,6 +19,12 @@ from tests.released.recordings import PASSPHRASE, copy_private
 from typer.testing import CliRunner
 
 import gridpact
+from gridpact.apps.cli import app
+from gridpact.apps.meter.settings import Settings as MeterSettings
+from gridpact.community.settings import Settings
+from gridpact.core.model import Verdict
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.simulation.reports.export.table_files import TABLES
 
 Section = dict[str, list[str]]
 """The items of each row, such as the flags of each command."""
@@ -32,19 +32,19 @@ Surface = dict[str, Section]
 
 PACKAGE = Path(gridpact.__file__).parent
 COMMUNITY = Path(__file__).parent / "583b1d35" / "community"
-SETTINGS = {"community.toml": "community.settings", "meter.toml": "meter.settings"}
+SETTINGS = {"community.toml": Settings, "meter.toml": MeterSettings}
 SAMPLES = {
     "init": "village",
     "validate": "village/scenario.toml",
     "run": "village/scenario.toml --out out",
-    "audit": "out/ledger",
+    "ledger audit": "out/ledger",
     "community members": "sonnfeld members.csv",
     "community import": "sonnfeld corrected.csv october.csv --accept gross_values",
     "community close": "sonnfeld 2024-10 --date 2024-11-04",
     "community invoices": "sonnfeld",
     "community account": "sonnfeld m1 2024",
     "community books": "sonnfeld 2024",
-    "community pay": "sonnfeld --list",
+    "community bank list": "sonnfeld",
     "community backup": "sonnfeld backup",
 }
 """Calls whose JSON output is recorded, in the order in which they run."""
@@ -52,33 +52,15 @@ KEYED_BY_DATA = {"receipts", "sources"}
 """JSON objects whose keys depend on the input."""
 
 
-def load(module: str, name: str) -> Any:
-    """Return a name of a module, or None in a release from before that module."""
-    try:
-        return getattr(import_module(f"gridpact.{module}"), name)
-    except ModuleNotFoundError as error:
-        if not str(error.name).startswith("gridpact."):
-            raise
-        return None
-
-
-def find_command(path: str) -> Any:
-    """Return a command such as `community close`, even a hidden one, or None."""
-    command: Any = typer.main.get_command(load("cli", "app"))
-    for name in path.split():
-        command = command.get_command(None, name) if hasattr(command, "get_command") else None
-    return command
-
-
-def list_flags(command: Any, *, with_hidden: bool) -> list[str]:
+def list_flags(command: Any) -> list[str]:
     options = (param for param in command.params if param.param_type_name == "option")
-    shown = (option for option in options if with_hidden or not option.hidden)
+    shown = (option for option in options if not option.hidden)
     return sorted(flag for option in shown for flag in (*option.opts, *option.secondary_opts))
 
 
 def list_commands(command: Any, path: str = "gridpact") -> Iterator[tuple[str, list[str]]]:
     """Yield the commands and flags that `--help` shows."""
-    yield path, list_flags(command, with_hidden=False)
+    yield path, list_flags(command)
     for name in command.list_commands(None) if hasattr(command, "list_commands") else ():
         child = command.get_command(None, name)
         if not child.hidden:
@@ -135,32 +117,17 @@ def describe_route(handler: Any, decorator: Any, scope: dict[str, Any]) -> tuple
 
 
 def list_scenario_keys() -> Iterator[str]:
-    path = PACKAGE / "data" / "scenario.schema.json"
-    if path.exists():
-        schema = json.loads(path.read_bytes())
-        yield from list_schema_keys(schema, schema)
-        return
-    # Release 0.0.1 has no schema, and its manual has a section for each table.
-    table = ""
-    for line in (PACKAGE.parents[1] / "docs" / "scenario.md").read_text("utf-8").splitlines():
-        if line.startswith("#") and (names := re.findall(r"\[([\w.]+)\]", line)):
-            table, subtable = names[0], names[-1]
-            yield from names
-        elif line.startswith("A window has"):
-            table = subtable
-        elif line.startswith("| `"):
-            keys = re.findall(r"`(\w+)`", line.split("|")[1])
-            yield from (f"{table}.{key}".lstrip(".") for key in keys)
+    schema = json.loads((PACKAGE / "data" / "scenario.schema.json").read_bytes())
+    return list_schema_keys(schema, schema)
 
 
 def list_settings() -> Iterator[tuple[str, list[str]]]:
-    for file, module in SETTINGS.items():
-        if struct := load(module, "Settings"):
-            keys = list_type_keys(struct)
-            # The key `tax_profile` names another file, which is decoded in its place.
-            yield file, [key for key in keys if not key.startswith("tax_profile.")]
-            if nested := [key.partition(".")[2] for key in keys if key.startswith("tax_profile.")]:
-                yield "tax-profile.toml", nested
+    for file, struct in SETTINGS.items():
+        keys = list_type_keys(struct)
+        # The key `tax_profile` names another file, which is decoded in its place.
+        yield file, [key for key in keys if not key.startswith("tax_profile.")]
+        if nested := [key.partition(".")[2] for key in keys if key.startswith("tax_profile.")]:
+            yield "tax-profile.toml", nested
 
 
 def list_json_keys(value: object, path: str = "") -> Iterator[str]:
@@ -175,32 +142,26 @@ def list_json_keys(value: object, path: str = "") -> Iterator[str]:
 
 
 def run_samples() -> Iterator[tuple[str, list[str]]]:
-    """Run each sample that this version has `--json` for, and yield the keys of its output."""
+    """Run each sample, and yield the keys of its JSON output."""
     with (
         TemporaryDirectory() as scratch,
         chdir(copy_private(COMMUNITY, Path(scratch) / "copy")),
         patch.dict(os.environ, GRIDPACT_PASSPHRASE=PASSPHRASE),
     ):
         for path, arguments in SAMPLES.items():
-            command = find_command(path)
-            if command and "--json" in list_flags(command, with_hidden=True):
-                result = CliRunner().invoke(load("cli", "app"), f"{path} {arguments} --json")
-                assert result.exit_code == 0, (path, result.output, result.exception)
-                yield f"gridpact {path}", sorted(set(list_json_keys(json.loads(result.stdout))))
+            result = CliRunner().invoke(app, f"{path} {arguments} --json")
+            assert result.exit_code == 0, (path, result.output, result.exception)
+            yield f"gridpact {path}", sorted(set(list_json_keys(json.loads(result.stdout))))
 
 
 def read_surface() -> Surface:
-    tables = load("reports.table_files", "TABLES") or load("reports.columns", "TABLES")
-    codes = {
-        "Transaction types": load("contracts.bodies", "Kind"),
-        "Result codes": load("model", "Verdict"),
-    }
+    codes = {"Transaction types": Kind, "Result codes": Verdict}
     return {
-        "commands": dict(list_commands(find_command(""))),
+        "commands": dict(list_commands(typer.main.get_command(app))),
         "routes": dict(list_routes()),
         "files": {"scenario.toml": sorted(set(list_scenario_keys())), **dict(list_settings())},
         "json": dict(run_samples()),
-        "tables": {table.name: [column.name for column in table.columns] for table in tables},
+        "tables": {table.name: [column.name for column in table.columns] for table in TABLES},
         "codes": {label: [str(code.value) for code in enum] for label, enum in codes.items()},
     }
 
@@ -211,7 +172,3 @@ def record(folder: Path) -> None:
         rows = (f' "{row}": {json.dumps(items)}' for row, items in sorted(section.items()))
         sections.append(f'"{name}": {{\n' + ",\n".join(rows) + "\n}")
     (folder / "surface.json").write_text("{\n" + ",\n".join(sections) + "\n}\n")
-
-
-if __name__ == "__main__":
-    record(Path(sys.argv[1]))

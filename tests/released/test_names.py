@@ -1,7 +1,7 @@
-"""Every Python name of every release still resolves and accepts the calls that it did.
+"""Every documented Python name of the last release still resolves and accepts its calls.
 
 `<commit>/names.json` maps each name to its parameters, as (name, positional, required), and to the
-public members of a class.
+documented members of a class.
 """
 
 from __future__ import annotations
@@ -10,13 +10,11 @@ import inspect
 import json
 import pkgutil
 from enum import EnumType
-from pathlib import Path
 
 import pytest
 from tests.released.names import read_names
+from tests.released.recordings import list_recordings
 from tools.reference.actions import ACTIONS
-
-RECORDS = sorted(Path(__file__).parent.glob("*/names.json"))
 
 
 def find_call_problems(target, released_parameters):
@@ -63,10 +61,6 @@ def find_problems(name, record):
     return problems
 
 
-def test_every_release_has_a_record():
-    assert {"6c60bda", "583b1d35", "bed4719a", "4b147aeb"} <= {path.parent.name for path in RECORDS}
-
-
 def test_the_recorder_finds_every_documented_action():
     prefix = "gridpact.community.actions"
     documented = {
@@ -75,8 +69,8 @@ def test_the_recorder_finds_every_documented_action():
     assert documented <= read_names().keys()
 
 
-@pytest.mark.parametrize("path", RECORDS, ids=lambda path: path.parent.name)
-def test_released_names_accept_the_released_calls(path):
+def test_released_names_accept_the_released_calls():
+    [path] = list_recordings("names.json")
     records = json.loads(path.read_text(encoding="utf-8"))
     problems = {name: find_problems(name, record) for name, record in records.items()}
     assert {name: texts for name, texts in problems.items() if texts} == {}
@@ -86,11 +80,11 @@ def test_released_names_accept_the_released_calls(path):
     ("name", "record", "problem"),
     [
         ("gridpact.no_such_module.name", {}, "does not resolve"),
-        ("gridpact.sim.no_such_name", {}, "does not resolve"),
-        ("gridpact.sim.Plan", {"members": ["colour"]}, "lost the member colour"),
-        ("gridpact.sim.plan_of", {"parameters": [["x", False, False]]}, "lost the parameter x"),
-        ("gridpact.sim.plan_of", {"parameters": [["seed", False, False]]}, "now requires seed"),
-        ("gridpact.sim.plan_of", {"parameters": [["seed", True, True]]}, "instead of ['seed']"),
+        ("gridpact.no_such_name", {}, "does not resolve"),
+        ("gridpact.Result", {"members": ["colour"]}, "lost the member colour"),
+        ("random.Random.randint", {"parameters": [["x", False, False]]}, "lost the parameter x"),
+        ("random.Random.randint", {"parameters": [["b", False, False]]}, "now requires b"),
+        ("random.Random.randint", {"parameters": [["b", True, True]]}, "instead of ['b']"),
     ],
 )
 def test_the_checker_detects_each_kind_of_break(name, record, problem):
@@ -102,7 +96,7 @@ def test_the_checker_detects_each_kind_of_break(name, record, problem):
     [
         ("protocol:Promises", "passed place breaks lacks joined owed said weighs confirmed"),
         ("protocol:View", "leadership hurried"),
-        ("frames", "signed build_signed_bytes"),
+        ("frames", "build_signed_bytes"),
         ("frames:Framing", "seal signature vouches"),
         ("quorum", "majority byzantine_quorum"),
         ("votes", "signers"),

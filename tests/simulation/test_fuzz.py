@@ -98,7 +98,7 @@ def test_accepting_non_minimal_encodings_is_detected(monkeypatch: pytest.MonkeyP
             raise CodecError(str(error)) from error
 
     # Both modules are patched, because otherwise a barrier would stop the engine.
-    for module in ("application.transactions", "contracts.claims"):
+    for module in ("ledger.app.decoder", "ledger.execution.deferred"):
         monkeypatch.setattr(f"gridpact.{module}.decode", decode_leniently)
     violations = fuzz_violations()
     assert any("longer form" in text and "not MALFORMED" in text for text in violations)

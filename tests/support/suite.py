@@ -116,7 +116,8 @@ def find_part(test_id: str) -> str:
 @cache
 def list_earlier_commits() -> set[str]:
     """Return the recorded commits other than the newest release."""
-    commits = {path.parent.name for path in list_recordings("names.json", "accounts.json")}
+    commits = {release.commit for release in list_releases()}
+    commits |= {path.parent.name for path in list_recordings("accounts.json")}
     return commits - {list_releases()[-1].commit}
 
 

@@ -2,8 +2,6 @@
 
 from pathlib import Path
 
-from tests.released import interface_page
-from tests.released.surface import read_surface
 from tools.reference import actions, findings
 from tools.reference.pages import PAGES, regenerate_parts
 
@@ -20,5 +18,3 @@ if __name__ == "__main__":
         update_page(page, regenerate_parts(page.read_text("utf-8")))
     update_page(actions.PAGE, actions.format_page())
     update_page(findings.PAGE, findings.format_page())
-    # This page comes last, because it lists the Python names that the other pages mention.
-    update_page(interface_page.PAGE, interface_page.format_page(read_surface()))

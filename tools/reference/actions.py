@@ -18,37 +18,28 @@ HEAD = """\
 <!-- generated from the source by `make reference` -->
 # Actions of a community
 
-[`gridpact.Community`](python-community.md) plans and applies these actions. Each heading is a
-module of `gridpact.community.actions`."""
-ACTIONS = {
-    "members": "ImportMembers",
-    "readings": "ImportReadings FillGaps ProcessInbox",
-    "mailbox": "FetchMail",
-    "eda": "SendEdaRequest",
-    "billing": "ClosePeriod CancelDocument SendDocuments",
-    "office_copy": "ReleaseFiles ReplaceCopy",
-    "unrecorded": "RecoverDocuments ReverseEntries",
-    "timeline": "SetFirstDay",
-    "differences": "AnswerDifferences",
-    "past_periods": "CorrectPeriod LockYear",
-    "questions": "LeaveAsItIs",
-    "manual_rows": "AddManualRow WithdrawManualRow",
-    "payments": "CreateBankFiles BookPayments UndoBookings WithdrawBankFile WriteOff "
-    "ConfirmRefunds RecordCashPayment",
-    "returns": "EnterReturnReason",
-    "unexecuted": "MarkNotExecuted",
-    "opening_balances": "SetOpeningBalances",
-    "shares": "SetShares",
-    "account_balances": "SetAccountBalances",
-    "supplier_prices": "SetSupplierPrices",
-    "reminders": "Remind SendReminders",
-    "account_tables": "SaveAccountTable",
-    "terms": "ChangeTerms",
-}
-"""The public actions by module. They are chosen here because a name in the manual is a promise.
+[`gridpact.Community`](python-community.md) plans and applies these actions. Import each from the
+part of `gridpact.community.actions` that its heading names:
 
-These are the released paths. `gridpact.compat.paths` maps them to the subjects' folders.
-"""
+```python
+from gridpact.community.actions.billing import ClosePeriod
+```"""
+ACTIONS = {
+    "members": "ImportMembers SetSupplierPrices",
+    "readings": "ImportReadings FillGaps ProcessInbox SendEdaRequest",
+    "mail": "FetchMail",
+    "billing": "ClosePeriod CancelDocument SendDocuments",
+    "backups": "ReleaseFiles ReplaceCopy RecoverDocuments ReverseEntries",
+    "corrections": "SetFirstDay AnswerDifferences CorrectPeriod LockYear AddManualRow "
+    "WithdrawManualRow",
+    "questions": "LeaveAsItIs",
+    "payments": "CreateBankFiles BookPayments UndoBookings WithdrawBankFile WriteOff "
+    "ConfirmRefunds RecordCashPayment EnterReturnReason MarkNotExecuted "
+    "SetOpeningBalances SetShares Remind SendReminders",
+    "books": "SetAccountBalances SaveAccountTable",
+    "trading": "ChangeTerms",
+}
+"""The public actions by the package that exports them, in the order of the page."""
 FIRST_INTERNAL_FIELDS = {
     "ImportReadings": "profiles",
     "SendDocuments": "only_again",

@@ -11,16 +11,3 @@ The folders form layers. Each imports only from those that are listed before it:
   `archive`, `succession`.
 - The state machine that runs all of them: `execution`, `app`.
 """
-
-from typing import TYPE_CHECKING
-
-if not TYPE_CHECKING:  # the type checker must still reject these imports in our own code
-
-    def __getattr__(name: str) -> object:
-        """Serve the names that were released here and now live in `gridpact.ledger.kernel`."""
-        from importlib import import_module
-
-        kernel = import_module("gridpact.ledger.kernel")
-        if name != "__all__" and name not in kernel.__all__:
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(kernel, name)

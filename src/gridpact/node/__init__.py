@@ -15,8 +15,9 @@ The exported names are imported lazily, so that a signer, which needs none of th
 
 from __future__ import annotations
 
-from importlib import import_module
 from typing import TYPE_CHECKING
+
+from gridpact.core.lazy_exports import export_lazily
 
 if TYPE_CHECKING:
     from gridpact.node.engine.embedded import EmbeddedEngine
@@ -30,6 +31,8 @@ if TYPE_CHECKING:
     from gridpact.node.transactions.wallet import Wallet
     from gridpact.node.verification.audit import audit_ledger
     from gridpact.node.verification.prover import prove_bill, prove_state, prove_transaction
+else:
+    __getattr__, __dir__ = export_lazily(__name__)
 
 __all__ = [
     "EmbeddedEngine",
@@ -48,29 +51,3 @@ __all__ = [
     "snapshot_ledger",
     "verify_signature",
 ]
-_MODULES = {
-    "EmbeddedEngine": "engine.embedded",
-    "EnginePort": "engine.port",
-    "LedgerStore": "storage.store",
-    "Refusal": "engine.port",
-    "SimulatedKeys": "transactions.keys",
-    "Wallet": "transactions.wallet",
-    "audit_ledger": "verification.audit",
-    "export_participant": "privacy.export",
-    "forget_participant": "privacy.erasure",
-    "prove_bill": "verification.prover",
-    "prove_state": "verification.prover",
-    "prove_transaction": "verification.prover",
-    "restore_ledger": "storage.snapshot",
-    "snapshot_ledger": "storage.snapshot",
-    "verify_signature": "engine.signature_worker",
-}
-
-
-def __getattr__(name: str) -> object:
-    """Load a name from its module when it is first used."""
-    if name not in _MODULES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    value: object = getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)
-    globals()[name] = value
-    return value

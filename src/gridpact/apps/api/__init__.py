@@ -3,9 +3,9 @@
 `import gridpact` offers the same names. Each loads its module when it is first used.
 """
 
-from importlib import import_module
-from importlib.util import find_spec
 from typing import TYPE_CHECKING
+
+from gridpact.core.lazy_exports import export_lazily
 
 if TYPE_CHECKING:
     from gridpact.apps.api.audits import audit
@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from gridpact.apps.api.verification import ProvedBill, ProvedCarbon, verify_bill, verify_carbon
     from gridpact.markets.order_book.agents.strategies import LastResult, Quote, QuoteContext
     from gridpact.markets.plugin.book import OrderBook
+else:
+    __getattr__, __dir__ = export_lazily(__name__)
 
 __all__ = [
     "CarbonTrace",
@@ -56,50 +58,3 @@ __all__ = [
     "verify_bill",
     "verify_carbon",
 ]
-_MODULES = {
-    "CarbonTrace": "apps.api.tracing",
-    "Clearing": "apps.api.clearing",
-    "LastResult": "markets.order_book.agents.strategies",
-    "Manifest": "apps.api.results",
-    "OrderBook": "markets.plugin.book",
-    "ProvedBill": "apps.api.verification",
-    "ProvedCarbon": "apps.api.verification",
-    "Quote": "markets.order_book.agents.strategies",
-    "QuoteContext": "markets.order_book.agents.strategies",
-    "Result": "apps.api.results",
-    "SweepGains": "apps.api.sweep_results",
-    "audit": "apps.api.audits",
-    "choose_scenario": "apps.api.runs",
-    "clear": "apps.api.markets",
-    "clear_auction": "apps.api.clearing",
-    "clear_microgrids": "apps.api.microgrids",
-    "convert_units": "apps.api.units",
-    "load_microgrids": "apps.api.microgrids",
-    "member_env": "apps.api.training.factories",
-    "outsource": "apps.api.outsourcing",
-    "parallel_env": "apps.api.training.factories",
-    "run": "apps.api.runs",
-    "simulate_consensus": "apps.api.consensus",
-    "simulate_delegates": "apps.api.consensus",
-    "sweep": "apps.api.sweeps",
-    "sweep_gains": "apps.api.sweeps",
-    "trace": "apps.api.tracing",
-    "verify_bill": "apps.api.verification",
-    "verify_carbon": "apps.api.verification",
-}
-
-
-def __getattr__(name: str) -> object:
-    """Load a name from its module when it is first used."""
-    if name not in _MODULES:
-        if name.isidentifier() and find_spec(f"{__name__}.{name}"):  # as in `api.results.Result`
-            return import_module(f"{__name__}.{name}")
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    value: object = getattr(import_module(f"gridpact.{_MODULES[name]}"), name)
-    globals()[name] = value
-    return value
-
-
-def __dir__() -> list[str]:
-    """List all names of the package, loaded or not."""
-    return sorted({*globals(), *__all__})

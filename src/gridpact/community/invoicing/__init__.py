@@ -13,19 +13,13 @@ from gridpact.community.invoicing.types import (
     round_to_cents,
 )
 from gridpact.community.invoicing.vat import vat_of
+from gridpact.core.lazy_exports import export_lazily
 
+# An auditor may lack the libraries of the PDF writer.
 if TYPE_CHECKING:
     from gridpact.community.invoicing.pdf import write_pdf
 else:
-
-    def __getattr__(name: str) -> object:
-        """Import the PDF writer on first use, since an auditor may lack its libraries."""
-        if name != "write_pdf":
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        from gridpact.community.invoicing.pdf import write_pdf
-
-        return write_pdf
-
+    __getattr__, __dir__ = export_lazily(__name__)
 
 __all__ = [
     "Day",

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from gridpact.core.errors import InputError
-from gridpact.inputs import load_profiles, load_scenario
+from gridpact.simulation.scenario import load_profiles, load_scenario
 from gridpact.simulation.scenario.survey import survey
 
 

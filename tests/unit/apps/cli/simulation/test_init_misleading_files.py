@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 import pytest
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.inputs import load_profiles, load_scenario
+from gridpact.simulation.scenario import load_profiles, load_scenario
 
 HOUR = timedelta(hours=1)
 STARTS = [datetime.fromisoformat("2024-06-01") + n * HOUR for n in range(14 * 24)]

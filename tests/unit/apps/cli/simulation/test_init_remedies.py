@@ -9,7 +9,7 @@ import pytest
 from tests.support.community_folder import ADA, new_office
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.inputs import load_profiles, load_scenario
+from gridpact.simulation.scenario import load_profiles, load_scenario
 
 STARTS = [datetime.fromisoformat("2025-06-01") + timedelta(hours=n) for n in range(4 * 24)]
 LOAD = [200 + n * n * 37 % 401 for n in range(len(STARTS))]

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.inputs import load_profiles, load_scenario
+from gridpact.simulation.scenario import load_profiles, load_scenario
 
 HOUR = timedelta(hours=1)
 STARTS = [datetime(2023, 6, 5, tzinfo=UTC) + n * HOUR for n in range(72)]

@@ -1,1 +1,0 @@
-"""`gridpact.market` of version 0.1; the markets are now in `gridpact.markets`."""
