@@ -124,6 +124,13 @@ def test_each_kind_of_field_is_filled():
     assert rest == ["added"]
 
 
+def test_the_doctype_and_line_breaks_stay_and_a_control_character_becomes_a_space():
+    sent = SENT | {"text": ["\r\nnew\vline"]}
+    page, _ = fill_form(f"<!doctype html>{PAGE}<textarea>\nother</textarea>", "/", "/a", sent)
+    assert page.lower().startswith("<!doctype html>")
+    assert re.findall(r"(?s)<textarea.*?>(.*?)<", page) == ["\n\nnew line", "\nother"]
+
+
 def test_text_for_a_record_that_has_changed_is_only_shown():
     page = PAGE.partition("\n")[2]
     assert fill_form(page, "/", "/a", {"version": ["0"], "text": ["mine"]}) == (page, ["mine"])
