@@ -551,20 +551,21 @@ def test_only_the_page_of_a_server_connects_and_only_to_it(
     assert asked[-1] == "/documents/..%2F2026-0002.pdf"
 
 
-def test_the_checker_works_without_web_crypto(issued: Invoices, browser: Browser) -> None:
+def test_the_checker_gives_no_verdict_without_web_crypto(
+    issued: Invoices, browser: Browser, tmp_path: Path
+) -> None:
     """Browsers provide `crypto.subtle` only in secure contexts."""
     context = browser.new_context(locale="fr-FR")
     context.add_init_script("Object.defineProperty(Crypto.prototype, 'subtle', {value: undefined})")
     page = context.new_page()
-    page.goto((issued.home / "check.html").as_uri())
+    (path := tmp_path / "check.html").write_text(checker_page(), "utf-8")
+    page.goto(path.as_uri())
     assert page.evaluate("crypto.subtle === undefined")
     data = issued.file(1).read_bytes()
-    assert "The energy in this PDF's data matches" in check_file(page, data, issued.code)[1]
-    changed = issued.sent()
-    FORGERIES["a_changed_bill"](changed, Random(SEED))
-    assert check_file(page, changed.file(), changed.code)[0] == "forged"
+    assert check_file(page, data, issued.code)[0] == "no-crypto"
+    assert page.locator("#result .unchecked").count() == 1
     page.select_option("#language", "de")
-    assert "Der Beweis in der Datei ist falsch" in page.inner_text("#result")
+    assert "als Datei" in page.inner_text("#result")
     context.close()
 
 

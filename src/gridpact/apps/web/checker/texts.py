@@ -145,6 +145,8 @@ TEXTS = {
     "same_check": Message("The same with gridpact"),
     "file_name": Message("FILE"),
     "ask_first": Message("Ask the office that issued it before you pay, and show it this page."),
+    "no-crypto.title": Message("Your browser cannot check at this address"),
+    "no-crypto.text": Message("Save this page as a file, and open that file."),
     "no-file.title": Message("Which file?"),
     "no-file.text": Message("Choose the PDF that you want to check, above."),
     "no-code.title": Message("The check code is missing"),

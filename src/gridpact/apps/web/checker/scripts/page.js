@@ -19,6 +19,7 @@ export function checkWith(other) {
 
 /** Check what was chosen; the outcome is shown again when the language changes. */
 async function run() {
+  if (!crypto.subtle) return new Refusal("no-crypto", "this address has no Web Crypto");
   const [chosen] = file.files;
   if (!chosen) return new Refusal("no-file", "no file was given");
   if (code && !code.value.trim()) return new Refusal("no-code", "no code was given");

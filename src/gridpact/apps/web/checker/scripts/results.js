@@ -5,7 +5,7 @@ import { element, facts, folded, table, verdict } from "./elements.js";
 import { date, days, energy, money, number, period, say, shortDay, time } from "./words.js";
 
 const UNCHECKED = [
-  "no-file", "no-code", "code-form", "no-hash", "no-pdf", "no-proof", "no-document",
+  "no-file", "no-code", "code-form", "no-hash", "no-pdf", "no-proof", "no-document", "no-crypto",
   "resaved", "other-kind", "supply-contract", "newer",
 ];
 /** A partner's answers that are neither a confirmation nor a rejection. */
