@@ -46,6 +46,7 @@ DETERMINISTIC = (
     "!core.tls",
     "consensus",
     "energy",
+    "!energy.tables.sheet_process",  # limits the workbook library, which only parses
     "ledger",
     "markets",
     "!markets.*.agents",  # simulated members time their solvers for the report

@@ -1,4 +1,4 @@
-"""Size limits of table files. Each is checked before the memory that it protects is allocated."""
+"""Size limits of table files. They keep a damaged file from exhausting the memory."""
 
 from __future__ import annotations
 
@@ -7,16 +7,15 @@ from gridpact.core.text.translation import Message, Plain
 
 BYTES_MAX = 1_000_000_000
 UNPACKED_BYTES_MAX = 2_000_000_000
-"""Size of a workbook or Parquet file after decompression, and of the text in a workbook's cells."""
+"""Size of a workbook or Parquet file after decompression."""
 ROWS_MAX = 50_000_000
 COLUMNS_MAX = 20_000
 CELLS_MAX = 250_000_000
 """Rows times columns of a CSV or Parquet file."""
 WORKBOOK_CELLS_MAX = 25_000_000
-"""Rows times columns from A1 to the last filled cell, added over all sheets.
-
-The workbook library allocates that whole rectangle, at 32 bytes a cell, however empty it is.
-"""
+"""Rows times columns up to the last filled cell, added over all sheets."""
+MEMORY_BYTES_MAX = 3 * 2**30
+"""Memory of the process that reads workbooks, where even an empty cell takes 32 bytes."""
 LINE_CHARACTERS_MAX = 4_000_000
 ARCHIVE_FILES_MAX = 50_000
 """Files in a ZIP archive, which may be a workbook."""

@@ -274,10 +274,10 @@ def test_rejects_nested_and_truncated_archives(tmp_path):
         read_bank_file(inner)
 
 
-def test_rejects_a_far_off_cell_before_allocating_the_sheet(tmp_path):
+def test_rejects_a_far_off_cell(tmp_path):
     with xlsxwriter.Workbook(tmp_path / "far.xlsx") as book:
         sheet = book.add_worksheet()
         sheet.write("A1", "Datum")
         sheet.write("ZZ9000", 1)
-    with pytest.raises(InputError, match="cell ZZ9000"):
+    with pytest.raises(InputError, match="too large"):
         read_bank_file(tmp_path / "far.xlsx")

@@ -1,7 +1,13 @@
 """Workbooks: the choice of sheets, and the limits of every file format."""
 
+import os
+import select
+import signal
 import struct
+import subprocess
+import sys
 import zipfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import polars as pl
@@ -9,7 +15,7 @@ import pytest
 import xlsxwriter
 
 from gridpact.core.errors import InputError
-from gridpact.energy.tables import limits
+from gridpact.energy.tables import limits, sheet_process
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table, open_tables
 
@@ -83,6 +89,13 @@ def read_values(table):
     return table.rows(["kwh"], ProblemLog(""))[0]["0"].to_list()
 
 
+def assert_too_large(path):
+    """The file is rejected, and its caller lives to read the next one."""
+    with pytest.raises(InputError, match=f"^{path.name}: .*too large"):
+        open_table(path)
+    assert read_values(open_table(XLS)) == ["1", "2"]
+
+
 @pytest.mark.parametrize("known_columns", [(), ("time",)])
 def test_every_sheet_with_readings_is_returned(tmp_path, known_columns):
     path = write_xlsx(tmp_path / "m.xlsx", Cover=COVER, June=JUNE, July=JULY, Empty=[])
@@ -112,18 +125,17 @@ def test_cover_sheet_is_skipped_whatever_the_file_is_called(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("row", "cell"),
+    "row",
     [
-        (b'<row r="1048576"><c r="XFD1048576"><v>1</v></c></row>', "XFD1048576"),
-        (b"<row><c t='n' r='xfd1048576'><v>1</v></c></row>", "XFD1048576"),
-        (b'<row r="1000000">' + b"<c/>" * 26 + b"<c><v>1</v></c></row>", "AA1000000"),
+        b'<row r="1048576"><c r="XFD1048576"><v>1</v></c></row>',
+        b"<row><c t='n' r='xfd1048576'><v>1</v></c></row>",
+        b'<row r="1000000">' + b"<c/>" * 26 + b"<c><v>1</v></c></row>",
     ],
 )
-def test_distant_cell_is_named_although_the_declared_dimension_is_small(tmp_path, row, cell):
+def test_distant_cell_is_rejected_although_the_declared_dimension_is_small(tmp_path, row):
     path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
     replace_in_part(path, "xl/worksheets/sheet1.xml", b"</sheetData>", row + b"</sheetData>")
-    with pytest.raises(InputError, match=f"^m.xlsx: A sheet extends to cell {cell}. Delete"):
-        open_table(path)
+    assert_too_large(path)
 
 
 def test_distant_format_and_large_declared_dimension_are_harmless(tmp_path):
@@ -137,8 +149,7 @@ def test_distant_format_and_large_declared_dimension_are_harmless(tmp_path):
 def test_impossible_count_of_strings_is_rejected(tmp_path):
     path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
     replace_in_part(path, "xl/sharedStrings.xml", b'uniqueCount="', b'uniqueCount="99999999999')
-    with pytest.raises(InputError, match="declares more strings"):
-        open_table(path)
+    assert_too_large(path)
 
 
 def test_repeated_ods_cells_count_only_if_they_are_filled(tmp_path):
@@ -148,8 +159,7 @@ def test_repeated_ods_cells_count_only_if_they_are_filled(tmp_path):
     )
     assert read_values(open_table(write_ods(tmp_path / "m.ods", rows.format("")))) == ["1", "2"]
     filled = rows.format('office:value-type="float" office:value="1"')
-    with pytest.raises(InputError, match="extends to cell AMJ1000003"):
-        open_table(write_ods(tmp_path / "m.ods", filled))
+    assert_too_large(write_ods(tmp_path / "m.ods", filled))
 
 
 @pytest.mark.parametrize(
@@ -163,12 +173,11 @@ def test_repeated_ods_cells_count_only_if_they_are_filled(tmp_path):
     ],
     ids=["cell", "dimension"],
 )
-def test_distant_xls_cell_is_named(tmp_path, old, new):
+def test_distant_xls_cell_is_rejected(tmp_path, old, new):
     assert read_values(open_table(XLS)) == ["1", "2"]
     path = tmp_path / "m.xls"
     path.write_bytes(XLS.read_bytes().replace(old, new))
-    with pytest.raises(InputError, match="extends to cell XFD65536"):
-        open_table(path)
+    assert_too_large(path)
 
 
 @pytest.mark.parametrize(
@@ -184,7 +193,8 @@ def test_distant_xls_cell_is_named(tmp_path, old, new):
         ("parquet", "CELLS_MAX", 3, "has 4 cells"),
         ("parquet", "UNPACKED_BYTES_MAX", 10, "bytes after unpacking"),
         ("xlsx", "UNPACKED_BYTES_MAX", 10, "bytes after unpacking"),
-        ("xlsx", "WORKBOOK_CELLS_MAX", 10, "has 14 cells"),
+        ("xlsx", "WORKBOOK_CELLS_MAX", 13, "too large"),
+        ("xlsx", "COLUMNS_MAX", 1, "too large"),
     ],
 )
 def test_file_above_a_limit_is_rejected(tmp_path, monkeypatch, suffix, limit, value, message):
@@ -199,37 +209,73 @@ def test_file_above_a_limit_is_rejected(tmp_path, monkeypatch, suffix, limit, va
         read_values(open_table(path))
 
 
-def test_binary_workbook_is_read_and_measured(tmp_path):
+def test_binary_workbook_is_read_within_the_limits(tmp_path):
     assert read_values(open_table(write_xlsb(tmp_path / "m.xlsb", JUNE))) == ["1", "2"]
-    with pytest.raises(InputError, match="extends to cell AD1000000"):
-        open_table(write_xlsb(tmp_path / "m.xlsb", [["x"] * 30], first_row=999_999))
+    assert_too_large(write_xlsb(tmp_path / "m.xlsb", [["x"] * 1000], first_row=999_999))
 
 
-@pytest.mark.parametrize("suffix", ["xlsx", "xlsb", "ods"])
+@pytest.mark.parametrize("suffix", ["xlsx", "ods"])
 def test_long_text_counts_once_for_each_of_its_cells(tmp_path, monkeypatch, suffix):
     def write(count):
-        path, text = tmp_path / f"m.{suffix}", "x" * 5000
-        if suffix == "ods":
-            return write_ods(
-                path,
-                f'<table:table-row table:number-rows-repeated="{count}"><table:table-cell '
-                f'office:value-type="string"><text:p>{text}</text:p></table:table-cell>'
-                "</table:table-row>",
-            )
-        rows = JUNE + [[text]] * count + [["short", "short"]] * 100
-        return write_xlsx(path, June=rows) if suffix == "xlsx" else write_xlsb(path, rows)
+        path, text = tmp_path / f"m.{suffix}", "x" * 30_000
+        if suffix == "xlsx":
+            return write_xlsx(path, June=JUNE + [[text]] * count)
+        return write_ods(
+            path,
+            f'<table:table-row table:number-rows-repeated="{count}"><table:table-cell '
+            f'office:value-type="string"><text:p>{text}</text:p></table:table-cell>'
+            "</table:table-row>",
+        )
 
-    monkeypatch.setattr(limits, "UNPACKED_BYTES_MAX", 100_000)
+    monkeypatch.setattr(limits, "MEMORY_BYTES_MAX", 2**29)
     assert read_values(open_table(write(10)))[:2] == ["1", "2"]
-    with pytest.raises(InputError, match=r"has 15\d{4} bytes after unpacking"):
-        open_table(write(30))
+    assert_too_large(write(20_000))
 
 
-def test_text_of_xls_cells_is_counted(monkeypatch):
-    monkeypatch.setattr(limits, "UNPACKED_BYTES_MAX", 10)
-    length = sum(len(cell) for row in JUNE for cell in row)
-    with pytest.raises(InputError, match=f"has {length} bytes after unpacking"):
-        open_table(XLS)
+def test_one_child_serves_all_threads_and_outlasts_them(tmp_path):
+    def read(number):
+        rows = [JUNE[0], [JUNE[1][0], str(number)]]
+        values = read_values(open_table(write_xlsx(tmp_path / f"{number}.xlsx", June=rows)))
+        return values, sheet_process._child.process.pid
+
+    sheet_process._stop_child()
+    with ThreadPoolExecutor(4) as pool:
+        results = list(pool.map(read, range(20)))
+    _, child = read(20)
+    assert results == [([str(number)], child) for number in range(20)]
+
+
+def test_child_that_has_ended_is_replaced():
+    open_table(XLS)
+    sheet_process._child.process.kill()
+    assert read_values(open_table(XLS)) == ["1", "2"]
+
+
+def test_fork_has_its_own_child_and_no_child_outlives_its_parent():
+    code = f"""
+import os, pathlib, sys
+from gridpact.energy.tables import sheet_process
+from gridpact.energy.tables.reader import open_table
+
+def read():
+    open_table(pathlib.Path({str(XLS)!r}))
+    return sheet_process._child.process.pid
+
+first = read()
+if os.fork() == 0:
+    os._exit(sheet_process._child is not None)
+print(os.wait()[1], first, read(), flush=True)
+sys.stdin.read()
+"""
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen([sys.executable, "-c", code], **pipes) as parent:
+        status, first, second = map(int, parent.stdout.readline().split())
+        child = os.pidfd_open(first)
+        parent.send_signal(signal.SIGKILL)
+    has_ended = select.select([child], [], [], sheet_process._IDLE_S / 2)[0]
+    os.close(child)
+    assert (status, second) == (0, first)
+    assert has_ended
 
 
 def test_archive_that_is_not_a_workbook_is_named(tmp_path):
