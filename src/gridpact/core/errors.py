@@ -93,7 +93,7 @@ def install(extra: str) -> str:
 
 
 EXTRAS = {
-    **dict.fromkeys(("numba", "numpy", "plotly", "polars", "power_grid_model"), "run"),
+    **dict.fromkeys(("chardet", "numba", "numpy", "plotly", "polars", "power_grid_model"), "run"),
     **dict.fromkeys(("cloudpickle", "joblib", "tomlkit", "tzdata", "xlsxwriter"), "run"),
     **dict.fromkeys(("clarabel", "piqp", "scipy"), "microgrid"),
     **dict.fromkeys(("facturx", "lxml", "mt940", "pypdf", "segno", "stdnum", "typst"), "community"),

@@ -16,7 +16,7 @@ from gridpact.community.banking.readers.amounts import currencies_of, parse_amou
 from gridpact.community.banking.readers.cells import read_csv_rows, read_workbook_rows
 from gridpact.community.banking.readers.columns import find_header_roles, split_unit
 from gridpact.community.banking.readers.options import parse_iban
-from gridpact.community.banking.readers.swift import is_mt940
+from gridpact.community.banking.readers.swift import is_mt940, remove_frame
 from gridpact.community.banking.readers.vocabulary import COLUMNS, normalize_word
 from gridpact.community.banking.statements import is_spreadsheet, list_parts
 from gridpact.core.errors import InputError
@@ -71,7 +71,7 @@ def _recognize_part(data: bytes) -> Resemblance:
     if is_spreadsheet(data):
         rows = read_workbook_rows(data, "") if len(data) <= _WORKBOOK_BYTES_MAX else []
         return _recognize_table(rows[:HEAD_ROWS])
-    text = decode_text(data[:_HEAD_BYTES])
+    text = decode_text(remove_frame(data[:_HEAD_BYTES]), "")
     if text.lstrip().startswith("<"):
         return Resemblance.STANDARD if _CAMT.search(text) else Resemblance.NONE
     if is_mt940(text):

@@ -14,7 +14,7 @@ from gridpact.community.banking.readers.camt import read_camt
 from gridpact.community.banking.readers.cells import read_csv_rows, read_workbook_rows
 from gridpact.community.banking.readers.mapping import ColumnQuestionError
 from gridpact.community.banking.readers.options import CHOICES, ReadOptions, rejection
-from gridpact.community.banking.readers.swift import is_mt940, read_mt940
+from gridpact.community.banking.readers.swift import is_mt940, read_mt940, remove_frame
 from gridpact.community.banking.readers.table import read_table
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
@@ -179,7 +179,7 @@ def _read_file(data: bytes, name: str, options: ReadOptions) -> Statement:
             "PDF files and nested ZIP files are not read. Download CAMT.053, MT940 or CSV."
         )
         raise rejection(name, message)
-    text = decode_text(data)
+    text = decode_text(remove_frame(data), name)
     if text.lstrip().startswith("<"):
         return read_camt(data, name, options)
     if is_mt940(text):

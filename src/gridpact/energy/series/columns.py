@@ -138,9 +138,10 @@ def read_columns(
     try:
         limits.check_limit(path.name, path.stat().st_size, limits.BYTES_MAX, "bytes")
         with path.open("rb") as stream:
-            is_json = decode_text(stream.read(256)).lstrip().startswith(("{", "[{", "[\n", "[\r"))
-        if is_json:
-            return _read_json(path.name, decode_text(path.read_bytes()))
+            # Without byte order marks and zeros, JSON starts alike in UTF-8 and UTF-16.
+            head = stream.read(256).translate(None, b"\xef\xbb\xbf\xff\xfe\0")
+        if head.lstrip().startswith((b"{", b"[{", b"[\n", b"[\r")):
+            return _read_json(path.name, decode_text(path.read_bytes(), path.name))
     except (OSError, ValueError) as error:
         raise unreadable_file(path, error) from error
     if path.suffix.lower() == ".zip":

@@ -187,10 +187,16 @@ def test_optional_tables_may_be_missing(folder: Path) -> None:
     assert problems("csv:feeders", folder.parent) == []
 
 
-def test_a_file_that_is_not_utf8(folder: Path) -> None:
-    (folder / "loads.csv").write_bytes(b"load,bus,p_w,q_var\nb\xe4cker,far,1,1\n")
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-16"])
+def test_a_file_that_is_not_utf8(folder: Path, encoding: str) -> None:
+    (folder / "loads.csv").write_text("load,bus,p_w,q_var\nbäcker,far,1,1\n", encoding)
+    assert load_network("csv:feeders", folder.parent).loads[0].load_id == "bäcker"
+
+
+def test_a_file_that_is_not_text(folder: Path) -> None:
+    (folder / "loads.csv").write_bytes(bytes(range(256)))
     (message,) = problems("csv:feeders", folder.parent)
-    assert message == "loads.csv:2: byte 0xe4 is not UTF-8; save the file as UTF-8"
+    assert message.startswith("loads.csv:1: has a control character")
 
 
 def test_blank_lines_are_skipped(folder: Path) -> None:

@@ -7,6 +7,7 @@ from random import Random
 import polars as pl
 import pytest
 
+from gridpact.core.errors import InputError
 from gridpact.energy.tables import csv_table, dictionary_text
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
@@ -126,3 +127,23 @@ def test_comments_above_a_table_without_a_header_are_skipped(tmp_path, comments)
 
 def test_a_comment_that_names_the_columns_is_the_header(tmp_path):
     assert open_text(tmp_path, f"# Meter 17\n# Time;kWh\n{READINGS}").header == ["# Time", "kWh"]
+
+
+@pytest.mark.parametrize(
+    ("encoding", "name"),
+    [
+        ("cp1250", "Jiří Šťastný"),
+        ("cp1250", "Łukasz Wiśniewski"),
+        ("cp1252", "Jürgen Weiß"),
+        ("utf-8", "5 €"),
+        ("utf-16-be", "Věra Kučerová"),
+    ],
+)
+def test_names_keep_their_letters(tmp_path, encoding, name):
+    table = open_text(tmp_path, f"Name;Meter\n{name};1\n", encoding)
+    assert table.rows(["Name"], ProblemLog(""))[0]["0"].to_list() == [name]
+
+
+def test_file_with_control_bytes_is_rejected(tmp_path):
+    with pytest.raises(InputError, match=r"^meter.csv:2: has a control character"):
+        open_text(tmp_path, "At;Use\n\x01\x02\x04;1\n")

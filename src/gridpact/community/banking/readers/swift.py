@@ -48,6 +48,12 @@ class _Field:
         return self.text.split(":", 2)[2].strip()
 
 
+def remove_frame(data: bytes) -> bytes:
+    """Remove the control bytes SOH and ETX, between which some banks put each MT940 message."""
+    # Other files stay as they are, since in UTF-16 these bytes are parts of letters.
+    return data.translate(None, b"\x01\x03") if re.search(rb"[\r\n]:25:", data) else data
+
+
 def is_mt940(text: str) -> bool:
     """Return whether a text has the account and balance or entry fields of MT940."""
     return all(re.search(f"(?m)^:{tag}:", text) for tag in ("25", "6[01][FM]?"))

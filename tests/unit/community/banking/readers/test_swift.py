@@ -80,3 +80,8 @@ def test_a_german_return_reason_is_translated_or_kept(tmp_path, subfield, reason
 def test_rejects_a_damaged_or_foreign_statement(tmp_path, old, new, error):
     with pytest.raises(InputError, match=error):
         read(tmp_path, STATEMENT.replace(old, new))
+
+
+def test_frame_bytes_around_a_short_statement_are_ignored(tmp_path):
+    text = STATEMENT.partition("\n-\n")[0]
+    assert read(tmp_path, f"\x01{text}\n-\x03").rows == read(tmp_path, text).rows

@@ -58,7 +58,7 @@ def opening(
     from gridpact.energy.tables.dialect import decode_text
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
-    text = decode_text(table.read_bytes())
+    text = decode_text(table.read_bytes(), table.name)
     accounts, text = ({}, text) if shares else split_account_lines(runner.office, text)
     of_accounts = SetAccountBalances(accounts, day.date())
     of_members = SetOpeningBalances(text, day.date())
