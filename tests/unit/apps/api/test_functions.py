@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import re
 import traceback
-from copy import deepcopy
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -115,17 +114,7 @@ def test_the_manuals_strategy_keeps_the_default_energy_and_sets_a_limit():
     run(strategy={"ada": concede})
     assert len(seen) == 3
     for context, quote in seen:
-        assert quote == (context.highest_micro_per_kwh, context.default.energy_wh)
-        assert quote.limit_micro_per_kwh == 100_000
-
-
-def test_a_quote_stays_a_pair_and_its_copies_keep_the_limit():
-    quote = gridpact.Quote(200_000, 5, 150_000)
-    price, energy_wh = quote
-    assert quote == (price, energy_wh) == (200_000, 5)
-    assert gridpact.Quote._make(quote).limit_micro_per_kwh is None
-    for duplicate in (deepcopy(quote), quote._replace(energy_wh=7)):
-        assert duplicate.limit_micro_per_kwh == 150_000
+        assert quote == (context.highest_micro_per_kwh, context.default.energy_wh, 100_000)
 
 
 def test_a_users_error_is_not_chained_to_the_event_loop():

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from numbers import Integral
 from random import Random
-from typing import TYPE_CHECKING, Any, NamedTuple, Self
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import QUANTITY_MAX
@@ -32,17 +32,8 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.quoter import Quoter
 
 
-class _PriceAndEnergy(NamedTuple):
-    price_micro_per_kwh: int
-    energy_wh: int
-
-
-class Quote(_PriceAndEnergy):
-    """A member's order for one slot, as a strategy returns it.
-
-    As a named tuple, it is the pair of price and energy. The limit is an optional third argument
-    and an attribute, which `_replace` also sets and `==` ignores.
-    """
+class Quote(NamedTuple):
+    """A member's order for one slot, as a strategy returns it."""
 
     price_micro_per_kwh: int
     """The lowest price at which the member sells, or the highest at which it buys."""
@@ -56,25 +47,6 @@ class Quote(_PriceAndEnergy):
 
     It is at most a seller's price and at least a buyer's; None means the price itself.
     """
-
-    # The limit is no item of the tuple, because released strategies unpack a quote into two values.
-    def __new__(
-        cls, price_micro_per_kwh: int, energy_wh: int, limit_micro_per_kwh: int | None = None
-    ) -> Self:
-        """Return a quote with an optional limit."""
-        quote = super().__new__(cls, price_micro_per_kwh, energy_wh)
-        quote.limit_micro_per_kwh = limit_micro_per_kwh
-        return quote
-
-    def _replace(self, **changes: Any) -> Self:
-        fields = {**self._asdict(), "limit_micro_per_kwh": self.limit_micro_per_kwh}
-        return type(self)(**fields | changes)
-
-    __replace__ = _replace
-
-    def __repr__(self) -> str:
-        pair, limit = super().__repr__(), self.limit_micro_per_kwh
-        return pair if limit is None else f"{pair[:-1]}, limit_micro_per_kwh={limit!r})"
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,9 +159,7 @@ class UserStrategies:
                 rng=rng,
                 default=defaults.get(row),
             )
-            quote = self._request_quote(row, context)
-            price, energy_wh = quote
-            limit = quote.limit_micro_per_kwh
+            price, energy_wh, limit = self._request_quote(row, context)
             self._prices[member.participant_id] = price, price if limit is None else limit
             # A scenario's rules have no such limit, so apply here what a real market enforces.
             output_wh = PowerRange(0, self._units[row].p_max_w).cap_wh(energy_wh, slot.length_s)
@@ -258,8 +228,7 @@ class UserStrategies:
         if result is None:
             return Quote(lowest, 0)
         quote = result if isinstance(result, Quote) else Quote(result, context.forecast_wh)
-        price, energy_wh = quote
-        limit = quote.limit_micro_per_kwh
+        price, energy_wh, limit = quote
         if not _is_integer_within(price, lowest, highest):
             message = (
                 f"returned the price {show_value(price)}; return an integer from {lowest} to "

@@ -278,7 +278,7 @@ def build_vat_field(profile: TaxProfile, *, of_organiser: bool = False) -> Field
     label = Message("VAT status of the community")
     if of_organiser:
         label = Message("VAT status of the organiser")
-    return Field("vat", label, Choice(options), hint, Dating.OPTIONAL)
+    return Field("vat", label, Choice(options), hint, Dating.EXTENDS_BACK)
 
 
 @cache

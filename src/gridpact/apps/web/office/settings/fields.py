@@ -30,8 +30,6 @@ class Dating(Enum):
 
     EXTENDS_BACK = auto()
     """The setting's first value also applies before its first day."""
-    OPTIONAL = auto()
-    """As EXTENDS_BACK, but the form of an earlier release may send a value without a day."""
     STARTS = auto()
     """The setting has no value before its first day."""
     REQUIRED = auto()
@@ -194,12 +192,10 @@ def _apply_dating(dating: Dating, stored: Any, value: Any, form: Form, timeline:
     if dating is not Dating.REQUIRED and not (timeline.has_energy or form.values.get(SINCE)):
         # No day has used the value that the form has shown, so it can simply be replaced.
         return steps | {max(steps): value} if isinstance(stored, dict) and steps else value
-    if dating is Dating.OPTIONAL and SINCE not in form.values:
-        return value
     if (day := read_since(form)) is None:
         return stored
     earlier = {start: old for start, old in steps.items() if start < day}
-    if not earlier and dating in {Dating.EXTENDS_BACK, Dating.OPTIONAL}:
+    if not earlier and dating is Dating.EXTENDS_BACK:
         earlier = {FIRST_DATE: steps[min(steps)]}
     # Correcting last year's price must not undo this year's, whereas a new plan replaces the old.
     later = list_changes(stored) if day < timeline.unbilled else {}
