@@ -23,14 +23,8 @@ from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.kernel.proofs import check_proof, read_proof
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node import (
-    LedgerStore,
-    audit_ledger,
-    export_participant,
-    prove_state,
-    restore_ledger,
-    snapshot_ledger,
-)
+from gridpact.node import LedgerStore, audit_ledger, export_participant, prove_state, restore_ledger
+from gridpact.node.storage.snapshot import snapshot_ledger
 
 HERE = Path(__file__).parent
 FOLDERS = sorted(path.parent for path in HERE.glob("*/*/stays.json"))

@@ -59,8 +59,8 @@ from gridpact.node import (
     forget_participant,
     prove_state,
     prove_transaction,
-    snapshot_ledger,
 )
+from gridpact.node.storage.snapshot import snapshot_ledger
 
 HERE = Path(__file__).parent
 WINDOW_S = SLOT + LENGTH_S

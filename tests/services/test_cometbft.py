@@ -37,13 +37,8 @@ from gridpact.node import (
     Wallet,
     audit_ledger,
 )
-from gridpact.node.cometbft import (
-    CometbftValidator,
-    Timing,
-    begin_from_peers,
-    write_homes,
-)
-from gridpact.node.cometbft.config import read_founder_keys
+from gridpact.node.cometbft import CometbftValidator, begin_from_peers, write_homes
+from gridpact.node.cometbft.config import Timing, read_founder_keys
 from gridpact.node.cometbft.folders import read_settings
 from gridpact.node.cometbft.rpc import RpcClient
 from gridpact.node.engine.intake import Outcome

@@ -20,10 +20,13 @@ from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.node import Refusal, SimulatedKeys
-from gridpact.node.cometbft import CometbftValidator, Timing, write_homes
-from gridpact.node.signer import SignerGoneError, allow, show
+from gridpact.node import SimulatedKeys
+from gridpact.node.cometbft import CometbftValidator, write_homes
+from gridpact.node.cometbft.config import Timing
+from gridpact.node.engine.port import Refusal
+from gridpact.node.signer import allow, show
 from gridpact.node.signer.cometbft_signer import CometbftPosition
+from gridpact.node.signer.errors import SignerGoneError
 from gridpact.node.signer.keyfile import PASSPHRASE
 
 pytestmark = pytest.mark.usefixtures("cometbft")

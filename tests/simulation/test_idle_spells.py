@@ -7,9 +7,9 @@ from tests.support.searches import search, sized
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.consensus.raft import Profile
-from gridpact.lab.simulator import Request, run_plan
+from gridpact.lab.simulator import Request
 from gridpact.lab.simulator.idle import DeafTrial, IdleTrial
-from gridpact.lab.simulator.trial import LIVENESS
+from gridpact.lab.simulator.trial import LIVENESS, run_plan
 
 IDLING = ["flexible-raft", *(name for name, engine in ENGINES.items() if engine.idle_timers)]
 

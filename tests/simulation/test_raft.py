@@ -17,20 +17,12 @@ from gridpact.consensus.quorum import CountedQuorum
 from gridpact.consensus.raft import Profile, Rules
 from gridpact.consensus.raft.timeouts import RandomTimeout
 from gridpact.consensus.state_machine import Propose
-from gridpact.lab.simulator import (
-    KINDS,
-    PROTOCOLS,
-    Plan,
-    Request,
-    Trial,
-    TrialOutcome,
-    plan_of,
-    run_plan,
-    shrink,
-)
+from gridpact.lab.simulator import KINDS, PROTOCOLS, Plan, Request, Trial, plan_of
+from gridpact.lab.simulator.campaign import shrink
 from gridpact.lab.simulator.faults import Action
 from gridpact.lab.simulator.mutants import BROKEN, ProtocolMutant
 from gridpact.lab.simulator.network import NetworkPlan
+from gridpact.lab.simulator.trial import TrialOutcome, run_plan
 
 HARDENED = Profile.HARDENED
 SEEDS = sized(4, 40)

@@ -15,7 +15,6 @@ import msgspec
 
 from gridpact.core.codec import Wire, sha256
 from gridpact.core.model import (
-    SEALED_PHASES,
     AccountMode,
     Agreement,
     Bill,
@@ -42,6 +41,7 @@ from gridpact.core.model import (
     TieRule,
     Verdict,
 )
+from gridpact.core.model.market import SEALED_PHASES
 from gridpact.core.model.microgrids import SteppedBid
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.app.application import (

@@ -21,11 +21,11 @@ from gridpact.core.lazy_exports import export_lazily
 
 if TYPE_CHECKING:
     from gridpact.node.engine.embedded import EmbeddedEngine
-    from gridpact.node.engine.port import EnginePort, Refusal
+    from gridpact.node.engine.port import EnginePort
     from gridpact.node.engine.signature_worker import verify_signature
     from gridpact.node.privacy.erasure import forget_participant
     from gridpact.node.privacy.export import export_participant
-    from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger
+    from gridpact.node.storage.snapshot import restore_ledger
     from gridpact.node.storage.store import LedgerStore
     from gridpact.node.transactions.keys import SimulatedKeys
     from gridpact.node.transactions.wallet import Wallet
@@ -38,7 +38,6 @@ __all__ = [
     "EmbeddedEngine",
     "EnginePort",
     "LedgerStore",
-    "Refusal",
     "SimulatedKeys",
     "Wallet",
     "audit_ledger",
@@ -48,6 +47,5 @@ __all__ = [
     "prove_state",
     "prove_transaction",
     "restore_ledger",
-    "snapshot_ledger",
     "verify_signature",
 ]

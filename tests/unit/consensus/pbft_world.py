@@ -9,7 +9,8 @@ from tests.support.raft_harness import CHAIN, KeyedHash
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.frames import Framing
-from gridpact.consensus.pbft import PbftMessage, PbftReplica
+from gridpact.consensus.pbft import PbftReplica
+from gridpact.consensus.pbft.messages import PbftMessage
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.state_machine import Decide, Propose, ReadReady, Refused, Replica

@@ -12,13 +12,14 @@ from tests.support.searches import seeds
 from tests.unit.consensus.pbft_world import SECOND_US, Answers, Make, framing, propose, world_of
 
 from gridpact.consensus.configuration import configuration_of
-from gridpact.consensus.pbft import PbftMessage, view_change
+from gridpact.consensus.pbft import view_change
 from gridpact.consensus.pbft.certificates import proof_bytes, start_of
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import (
     Certificate,
     Commit,
     NewView,
+    PbftMessage,
     PrePrepare,
     Proof,
     Summary,

@@ -19,8 +19,8 @@ from gridpact.consensus.dpos.hardened.queue import (
     queue_bytes,
 )
 from gridpact.consensus.dpos.hardened.replica import TURN_BLOCKS, QueueVoting
-from gridpact.consensus.pbft import PbftMessage, PbftReplica
-from gridpact.consensus.pbft.messages import Commit, Prepare, PrePrepare, digest_of
+from gridpact.consensus.pbft import PbftReplica
+from gridpact.consensus.pbft.messages import Commit, PbftMessage, Prepare, PrePrepare, digest_of
 from gridpact.consensus.pbft.reconfiguration import Change
 from gridpact.consensus.state_machine import Overdue, Reason, Received, Reconfigure, Suspect
 from gridpact.lab.simulator.byzantine import ByzantineReplica, equivocate

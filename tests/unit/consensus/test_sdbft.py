@@ -15,12 +15,7 @@ from tests.unit.consensus.pbft_world import SECOND_US, begin, connect_hosts, pro
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.frames import Framing
-from gridpact.consensus.sdbft import (
-    SdbftMessage,
-    SdbftReplica,
-    first_start,
-    recover,
-)
+from gridpact.consensus.sdbft import SdbftMessage, SdbftReplica, recover
 from gridpact.consensus.sdbft.messages import (
     Answer,
     Approval,
@@ -29,6 +24,7 @@ from gridpact.consensus.sdbft.messages import (
     Publication,
     Question,
 )
+from gridpact.consensus.sdbft.records import first_start
 from gridpact.consensus.state_machine import (
     Compact,
     Decide,

@@ -10,10 +10,9 @@ from tests.support.raft_harness import CHAIN, KeyedHash
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.protocol import Origin
-from gridpact.consensus.raft import Stored
 from gridpact.consensus.raft.messages import Entry
 from gridpact.consensus.raft.protocol import RAFT
-from gridpact.consensus.raft.records import Snapshot
+from gridpact.consensus.raft.records import Snapshot, Stored
 from gridpact.consensus.state_machine import (
     CancelTimer,
     Compact,

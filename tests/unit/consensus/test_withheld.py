@@ -17,11 +17,12 @@ from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.frames import Frame, Framing
 from gridpact.consensus.pbft.certificates import proof_bytes
 from gridpact.consensus.pbft.messages import Proof
-from gridpact.consensus.sdbft import SdbftMessage, SdbftReplica, first_start
+from gridpact.consensus.sdbft import SdbftMessage, SdbftReplica
 from gridpact.consensus.sdbft.certificates import proves
 from gridpact.consensus.sdbft.hardened.messages import DelegateMessage
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.sdbft.messages import Answer, Publication
+from gridpact.consensus.sdbft.records import first_start
 from gridpact.consensus.state_machine import (
     Decide,
     Effect,

@@ -55,9 +55,9 @@ from gridpact.node import (
     forget_participant,
     prove_bill,
     restore_ledger,
-    snapshot_ledger,
 )
 from gridpact.node.cometbft import messages as abci
+from gridpact.node.storage.snapshot import snapshot_ledger
 from gridpact.node.verification.prover import prove_carbon
 
 NEXT_DAY = "2023-11-15"

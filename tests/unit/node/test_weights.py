@@ -25,8 +25,8 @@ from gridpact.node import (
     export_participant,
     forget_participant,
     restore_ledger,
-    snapshot_ledger,
 )
+from gridpact.node.storage.snapshot import snapshot_ledger
 
 
 def write_rounds(folder: Path) -> int:

@@ -8,7 +8,7 @@ from gridpact.community.banking.items import (
     Payment,
     open_items,
 )
-from gridpact.community.banking.matching import Matches, Unmatched, match
+from gridpact.community.banking.matching import match
 from gridpact.community.banking.sepa import SepaFiles, batch_of, sepa_files
 from gridpact.community.banking.statements import read_bank_file
 
@@ -16,11 +16,9 @@ __all__ = [
     "BankRow",
     "Batch",
     "BatchItem",
-    "Matches",
     "OpenItem",
     "Payment",
     "SepaFiles",
-    "Unmatched",
     "batch_of",
     "match",
     "open_items",

@@ -9,7 +9,6 @@ from gridpact.community.invoicing.types import (
     Mandate,
     Party,
     Vat,
-    VatTotal,
     round_to_cents,
 )
 from gridpact.community.invoicing.vat import vat_of
@@ -28,7 +27,6 @@ __all__ = [
     "Mandate",
     "Party",
     "Vat",
-    "VatTotal",
     "round_to_cents",
     "vat_of",
     "write_pdf",

@@ -1,7 +1,6 @@
 """Practical Byzantine Fault Tolerance: safe while less than a third of the weight is faulty."""
 
-from gridpact.consensus.pbft.messages import PbftMessage
-from gridpact.consensus.pbft.records import Stored, recover
+from gridpact.consensus.pbft.records import recover
 from gridpact.consensus.pbft.replica import PbftReplica
 
-__all__ = ["PbftMessage", "PbftReplica", "Stored", "recover"]
+__all__ = ["PbftReplica", "recover"]

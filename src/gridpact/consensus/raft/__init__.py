@@ -2,7 +2,7 @@
 
 from gridpact.consensus.raft.membership import ChangeAtApply, JointChange, Membership
 from gridpact.consensus.raft.messages import RaftMessage
-from gridpact.consensus.raft.records import Stored, first_start, recover
+from gridpact.consensus.raft.records import first_start, recover
 from gridpact.consensus.raft.replica import RaftReplica
 from gridpact.consensus.raft.rules import Role, Rules
 from gridpact.consensus.raft.variants import (
@@ -22,7 +22,6 @@ __all__ = [
     "RaftReplica",
     "Role",
     "Rules",
-    "Stored",
     "Timing",
     "first_start",
     "flexible_raft",

@@ -19,7 +19,6 @@ from gridpact.core.model.carbon_allocations import (
 )
 from gridpact.core.model.market import (
     OPEN_PHASES,
-    SEALED_PHASES,
     Bill,
     BillLine,
     Clock,
@@ -142,7 +141,6 @@ __all__ = [
     "OPEN_PHASES",
     "OPERATOR",
     "PRICE_AUTHORITY",
-    "SEALED_PHASES",
     "SUN",
     "AccountMode",
     "AccountPolicy",

@@ -4,14 +4,13 @@ Result types are in `core.model.grid`. Power flow needs the `grid` extra; readin
 network does not.
 """
 
-from gridpact.energy.grid.collapse import SolveError, explain_collapse, require_converged
+from gridpact.energy.grid.collapse import explain_collapse, require_converged
 from gridpact.energy.grid.curtailment import curtail
 from gridpact.energy.grid.limits import violations
 from gridpact.energy.grid.loads import lagging_q_var, load_at_buses, nominal_load
 from gridpact.energy.grid.newton_raphson import (
     TOLERANCE_PU,
     GridModel,
-    with_ideal_sources,
 )
 from gridpact.energy.grid.reference import load_network
 from gridpact.energy.grid.topology import supplied_buses, unsupplied
@@ -19,7 +18,6 @@ from gridpact.energy.grid.topology import supplied_buses, unsupplied
 __all__ = [
     "TOLERANCE_PU",
     "GridModel",
-    "SolveError",
     "curtail",
     "explain_collapse",
     "lagging_q_var",
@@ -30,5 +28,4 @@ __all__ = [
     "supplied_buses",
     "unsupplied",
     "violations",
-    "with_ideal_sources",
 ]

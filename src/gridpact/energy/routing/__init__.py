@@ -7,10 +7,9 @@ lower losses, which `fault_of` validates.
 from gridpact.energy.routing.greedy import route_greedily
 from gridpact.energy.routing.queue import losses_uwh, queue_hash
 from gridpact.energy.routing.shortest_paths import Ways
-from gridpact.energy.routing.validation import RoutingFault, fault_of
+from gridpact.energy.routing.validation import fault_of
 
 __all__ = [
-    "RoutingFault",
     "Ways",
     "fault_of",
     "losses_uwh",

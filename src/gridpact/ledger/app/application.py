@@ -71,7 +71,6 @@ __all__ = [
     "BlockResult",
     "Candidate",
     "Info",
-    "SignatureCheck",
     "UndecodableTransaction",
 ]
 

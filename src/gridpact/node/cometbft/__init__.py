@@ -1,17 +1,11 @@
 """The CometBFT engine: CometBFT orders envelopes, which the application executes over ABCI."""
 
-from gridpact.node.cometbft.config import Timing
-from gridpact.node.cometbft.engine import CometbftEngine
 from gridpact.node.cometbft.folders import begin_from_peers, write_homes
 from gridpact.node.cometbft.process import find_program
-from gridpact.node.cometbft.release import VERSION
 from gridpact.node.cometbft.validator import CometbftValidator, serve
 
 __all__ = [
-    "VERSION",
-    "CometbftEngine",
     "CometbftValidator",
-    "Timing",
     "begin_from_peers",
     "find_program",
     "serve",

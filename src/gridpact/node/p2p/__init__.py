@@ -3,11 +3,10 @@
 from gridpact.node.p2p.connection import Limits
 from gridpact.node.p2p.counts import Counts
 from gridpact.node.p2p.identity import Member, make_identity, write_key
-from gridpact.node.p2p.mesh import UNKNOWN, Mesh
+from gridpact.node.p2p.mesh import Mesh
 from gridpact.node.p2p.rejections import LinkError, Reason
 
 __all__ = [
-    "UNKNOWN",
     "Counts",
     "Limits",
     "LinkError",

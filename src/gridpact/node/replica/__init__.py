@@ -1,6 +1,6 @@
 """Host for the replicas of every consensus protocol: write-ahead log, peers and engine port."""
 
-from gridpact.node.membership.settings import ReplicaSettings, read_settings, write_settings
+from gridpact.node.membership.settings import read_settings, write_settings
 from gridpact.node.replica.folders import (
     accept_rotation,
     read_peers,
@@ -15,11 +15,9 @@ from gridpact.node.replica.newcomers import (
     read_member,
     write_member,
 )
-from gridpact.node.replica.validator import ReplicaValidator, serve
+from gridpact.node.replica.validator import serve
 
 __all__ = [
-    "ReplicaSettings",
-    "ReplicaValidator",
     "accept_rotation",
     "admit",
     "make_founder",

@@ -5,7 +5,7 @@ from gridpact.simulation.agents.gradient_boosting import LearnedForecast
 from gridpact.simulation.agents.lp_planner import LinearSolver
 from gridpact.simulation.agents.planner import HomePlanner
 from gridpact.simulation.agents.prices import expected_prices
-from gridpact.simulation.agents.quote_strategies import first_shade, next_shade, quotes
+from gridpact.simulation.agents.quote_strategies import next_shade, quotes
 from gridpact.simulation.agents.solar import pv_energy_wh, pv_simple
 
 __all__ = [
@@ -13,7 +13,6 @@ __all__ = [
     "LearnedForecast",
     "LinearSolver",
     "expected_prices",
-    "first_shade",
     "forecast_errors",
     "next_shade",
     "pv_energy_wh",

@@ -7,12 +7,6 @@ from gridpact.simulation.live.market import LiveMarket
 from gridpact.simulation.live.meter_registers import MeterRegisters
 from gridpact.simulation.live.results import (
     DeviceKey,
-    MarketNow,
-    MemberDay,
-    MemberMoney,
-    MemberOrder,
-    MemberSlot,
-    SlotNow,
 )
 from gridpact.simulation.live.run import put_aside
 
@@ -20,14 +14,8 @@ __all__ = [
     "DeviceKey",
     "LiveClock",
     "LiveMarket",
-    "MarketNow",
-    "MemberDay",
-    "MemberMoney",
-    "MemberOrder",
-    "MemberSlot",
     "MeterRegisters",
     "RunningClock",
-    "SlotNow",
     "StandingLimits",
     "demo_scenario",
     "put_aside",

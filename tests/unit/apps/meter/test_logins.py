@@ -23,9 +23,9 @@ from gridpact.apps.client.server import Server, ServerError
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.service import run_meter
 from gridpact.apps.meter.settings import read_meter
-from gridpact.apps.meter.sources import SourceError
 from gridpact.apps.meter.sources.http import Http
 from gridpact.apps.meter.sources.p1 import P1
+from gridpact.apps.meter.sources.source import SourceError
 from gridpact.apps.meter.store import MeterStore
 
 PASSWORD = 'linden/weg#4 "ü"@'  # noqa: S105

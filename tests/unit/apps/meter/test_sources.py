@@ -17,10 +17,11 @@ from tests.unit.apps.meter import telegrams
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.service import run_meter
 from gridpact.apps.meter.settings import read_meter
-from gridpact.apps.meter.sources import SOURCES, SourceError
+from gridpact.apps.meter.sources import SOURCES
 from gridpact.apps.meter.sources.file import File
 from gridpact.apps.meter.sources.http import Http
 from gridpact.apps.meter.sources.p1 import P1
+from gridpact.apps.meter.sources.source import SourceError
 from gridpact.operations.agents.history import Direction
 
 

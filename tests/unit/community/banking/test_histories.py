@@ -18,13 +18,13 @@ from tests.unit.community.banking.books import COMMUNITY, document, mandate, mem
 from gridpact.community.banking import (
     BankRow,
     Batch,
-    Matches,
     Payment,
     SepaFiles,
     match,
     open_items,
     sepa_files,
 )
+from gridpact.community.banking.matching import Matches
 from gridpact.community.invoicing import Document
 
 Matcher = Callable[..., Matches]

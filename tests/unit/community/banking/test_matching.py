@@ -15,12 +15,12 @@ from gridpact.community.banking import (
     BankRow,
     Batch,
     BatchItem,
-    Matches,
     Payment,
     match,
     open_items,
     sepa_files,
 )
+from gridpact.community.banking.matching import Matches
 from gridpact.community.invoicing import Document
 from gridpact.core.errors import InputError
 

@@ -36,15 +36,15 @@ from gridpact.core.model.grid import (
 )
 from gridpact.energy.grid import (
     GridModel,
-    SolveError,
     explain_collapse,
     lagging_q_var,
     load_at_buses,
     load_network,
     nominal_load,
     require_converged,
-    with_ideal_sources,
 )
+from gridpact.energy.grid.collapse import SolveError
+from gridpact.energy.grid.newton_raphson import with_ideal_sources
 
 NO_CAPACITANCE = {"c_nf_per_km": 0.0}
 """Without capacitance a line is a series impedance, and the two-bus case has a closed form."""

@@ -9,8 +9,9 @@ from tests.unit.energy.routing.small_networks import HOUR_S, network, random_cas
 
 from gridpact.core.model.grid import BusTrade
 from gridpact.core.model.routes import PathPart, PathQueue, RouteNetwork, TradePaths
-from gridpact.energy.routing import RoutingFault, Ways, fault_of, route_greedily
+from gridpact.energy.routing import Ways, fault_of, route_greedily
 from gridpact.energy.routing.greedy import route_trade
+from gridpact.energy.routing.validation import RoutingFault
 
 NET = network(
     4, ("a", 0, 1, 500, 10), ("b", 1, 2, 500, 10), ("c", 0, 2, 500, 30), ("d", 2, 3, 0, 1)

@@ -15,7 +15,7 @@ from gridpact.consensus.frames import Framing
 from gridpact.consensus.raft import Profile, RaftMessage, RaftReplica
 from gridpact.consensus.raft.messages import VoteReply
 from gridpact.consensus.state_machine import Reason, Send, Suspect
-from gridpact.lab.simulator import Trial, Violation, plan_of, run_plan
+from gridpact.lab.simulator import Trial, Violation, plan_of
 from gridpact.lab.simulator.byzantine import (
     ByzantineReplica,
     MessageFilter,
@@ -31,6 +31,7 @@ from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.linearizability import Operation, check_linearizable
 from gridpact.lab.simulator.network import LATENCIES, Link, NetworkPlan, delays, slowest_us
 from gridpact.lab.simulator.quorums import QuorumChecker
+from gridpact.lab.simulator.trial import run_plan
 
 HARDENED = Profile.HARDENED
 
@@ -147,7 +148,8 @@ def test_quorums_of_neighbours_must_meet() -> None:
 
 def test_a_run_does_not_depend_on_the_order_of_hashes() -> None:
     code = (
-        "from gridpact.lab.simulator import plan_of, run_plan;"
+        "from gridpact.lab.simulator import plan_of;"
+        "from gridpact.lab.simulator.trial import run_plan;"
         "from gridpact.consensus.raft import Profile;"
         "print(run_plan(plan_of('weighted-raft', Profile.HARDENED, 3)))"
     )

@@ -27,7 +27,8 @@ from tests.support.ledger_harness import (
 )
 
 from gridpact.core.codec import encode
-from gridpact.core.model import OPEN_PHASES, SEALED_PHASES, Clock, Phase, Role, SlotState, Verdict
+from gridpact.core.model import OPEN_PHASES, Clock, Phase, Role, SlotState, Verdict
+from gridpact.core.model.market import SEALED_PHASES
 from gridpact.core.units import INT64_MAX
 from gridpact.ledger.rules.genesis import DEFAULT_LIMITS, FallbackRule
 from gridpact.ledger.rules.interfaces import latest_closed_s

@@ -17,12 +17,12 @@ from gridpact.core.model import Clock, Phase, Verdict
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Kind, MovePhase
-from gridpact.node import Refusal
 from gridpact.node.cometbft import engine as engine_module
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.engine import CometbftEngine
 from gridpact.node.cometbft.rpc import RpcError
 from gridpact.node.cometbft.snapshots import PROOF_BLOCKS, make_tick
+from gridpact.node.engine.port import Refusal
 
 
 class Node:

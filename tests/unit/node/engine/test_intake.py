@@ -17,11 +17,11 @@ from gridpact.ledger.app.application import Candidate, UndecodableTransaction
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.transactions import Kind, MovePhase
-from gridpact.node import Refusal
 from gridpact.node.engine import candidates as candidates_module
 from gridpact.node.engine import intake as intake_module
 from gridpact.node.engine.candidates import CandidateCache
 from gridpact.node.engine.intake import EARLY_MAX_S, Intake
+from gridpact.node.engine.port import Refusal
 
 NOW_S = 1_700_000_000
 

@@ -21,8 +21,9 @@ from tests.unit.node.written_ledger import LATER, SEED, WrittenBench, trade_a_sl
 
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import Phase, Role, Verdict
-from gridpact.node import audit_ledger, forget_participant, restore_ledger, snapshot_ledger
+from gridpact.node import audit_ledger, forget_participant, restore_ledger
 from gridpact.node.engine.signature_worker import verify_signature
+from gridpact.node.storage.snapshot import snapshot_ledger
 
 FLIPS = sized(5, 25)
 """Random single bits for each table of each ledger."""

@@ -10,8 +10,15 @@ import pytest
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.frames import Frame, Framing, build_signed_bytes
-from gridpact.consensus.pbft import PbftMessage, PbftReplica, recover
-from gridpact.consensus.pbft.messages import Commit, Prepare, PrePrepare, Question, ViewChange
+from gridpact.consensus.pbft import PbftReplica, recover
+from gridpact.consensus.pbft.messages import (
+    Commit,
+    PbftMessage,
+    Prepare,
+    PrePrepare,
+    Question,
+    ViewChange,
+)
 from gridpact.consensus.pbft.sign_state import PbftPosition, PbftPromises
 from gridpact.consensus.raft.messages import AppendReply, VoteReply
 from gridpact.consensus.raft.sign_state import RaftPosition

@@ -24,7 +24,8 @@ from gridpact.node.replica import (
     write_homes,
 )
 from gridpact.node.replica.newcomers import make_newcomer
-from gridpact.node.signer import add_key, reseal, show
+from gridpact.node.signer import reseal, show
+from gridpact.node.signer.folder import add_key
 from gridpact.node.signer.keyfile import (
     Rotation,
     is_sealed,

@@ -26,9 +26,10 @@ from tests.unit.node.p2p.stations import (
 
 from gridpact.core.errors import InputError, InvariantError
 from gridpact.node.membership.quorum import count_tolerated_faults
-from gridpact.node.p2p import UNKNOWN, Limits, LinkError, Member, Reason, make_identity
+from gridpact.node.p2p import Limits, LinkError, Member, Reason, make_identity
 from gridpact.node.p2p.connection import GREETING, REPLACEMENT, frame_on
 from gridpact.node.p2p.counts import Counts
+from gridpact.node.p2p.mesh import UNKNOWN
 from gridpact.node.p2p.replacements import REPLACEMENTS_MIN, Replacements
 
 PIECE = bytes(2**16)

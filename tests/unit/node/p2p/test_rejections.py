@@ -29,8 +29,9 @@ from tests.unit.node.p2p.stations import (
     stranger,
 )
 
-from gridpact.node.p2p import UNKNOWN, Limits, Reason
+from gridpact.node.p2p import Limits, Reason
 from gridpact.node.p2p.connection import frame_on
+from gridpact.node.p2p.mesh import UNKNOWN
 
 LIMIT = QUICK.frame_bytes_max
 

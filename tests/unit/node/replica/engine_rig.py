@@ -17,7 +17,7 @@ from gridpact.consensus.state_machine import (
 from gridpact.core.codec import Wire, decode, encode, sha256
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.blocks import Receipt
-from gridpact.node import Refusal
+from gridpact.node.engine.port import Refusal
 from gridpact.node.replica.blocks import (
     Block,
     ForwardedTransactions,

@@ -31,7 +31,7 @@ from gridpact.core.model import OPERATOR, Phase, Verdict
 from gridpact.ledger.kernel.blocks import Receipt, header_hash, header_of
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
-from gridpact.node import Refusal
+from gridpact.node.engine.port import Refusal
 from gridpact.node.replica import engine as engine_module
 from gridpact.node.replica import proposals, ticks
 from gridpact.node.replica.blocks import (

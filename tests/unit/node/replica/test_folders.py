@@ -16,13 +16,9 @@ from gridpact.node.devnet import Devnet
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.membership.layout import GENESIS, LEDGER
 from gridpact.node.membership.settings import NODE
-from gridpact.node.replica import (
-    ReplicaValidator,
-    read_settings,
-    write_homes,
-    write_settings,
-)
+from gridpact.node.replica import read_settings, write_homes, write_settings
 from gridpact.node.replica.folders import read_genesis
+from gridpact.node.replica.validator import ReplicaValidator
 from gridpact.node.signer.folder import show
 
 

@@ -24,8 +24,8 @@ from gridpact.node.health.conditions import Monitor
 from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
 from gridpact.node.replica import accept_rotation, retained_blocks, trusted_by
 from gridpact.node.replica.folders import rotates_on_ledger
-from gridpact.node.signer import add_key, show
-from gridpact.node.signer.folder import list_keys
+from gridpact.node.signer import show
+from gridpact.node.signer.folder import add_key, list_keys
 from gridpact.node.verification.anchoring import next_anchors
 from gridpact.node.verification.audit import audit_ledger
 from gridpact.node.verification.commit_proofs import check_decision, decision_bytes, prove_decision

@@ -16,7 +16,7 @@ from gridpact.consensus.state_machine import Propose, ReadRequest, Received
 from gridpact.consensus.trace import End, Step, read_trace
 from gridpact.lab.simulator.replay import replay, trace_files
 from gridpact.node.replica import trace
-from gridpact.node.signer import SignerGoneError
+from gridpact.node.signer.errors import SignerGoneError
 
 
 def frames(path: Path) -> list[Step | End]:

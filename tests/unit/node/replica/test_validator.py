@@ -21,8 +21,9 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.node import SimulatedKeys
 from gridpact.node.membership.layout import LEDGER, SIGNER
-from gridpact.node.replica import ReplicaValidator, write_homes
+from gridpact.node.replica import write_homes
 from gridpact.node.replica.blocks import Point
+from gridpact.node.replica.validator import ReplicaValidator
 from gridpact.node.rpc import RemoteEngine, rpc_socket_path
 from gridpact.node.runtime.ports import AddressError
 from gridpact.node.signer import SignerRefusedError, allow, show

@@ -14,10 +14,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from gridpact.consensus.configuration import configuration_of
-from gridpact.consensus.raft import Stored, recover
+from gridpact.consensus.raft import recover
 from gridpact.consensus.raft.messages import Entry
 from gridpact.consensus.raft.protocol import RAFT
-from gridpact.consensus.raft.records import Entries, Snapshot, Vote, record_bytes
+from gridpact.consensus.raft.records import Entries, Snapshot, Stored, Vote, record_bytes
 from gridpact.core.errors import StoreError
 from gridpact.node.replica import wal as wal_module
 from gridpact.node.replica.wal import WriteAheadLog

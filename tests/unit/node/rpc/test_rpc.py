@@ -21,8 +21,8 @@ from gridpact.core.errors import InputError, InvariantError, StoreError
 from gridpact.core.model import Clock, Seal, SlotSeals, Verdict
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.rules.keys import CLOCK, party_key
-from gridpact.node import EmbeddedEngine, Refusal
-from gridpact.node.engine.port import QueryResult
+from gridpact.node import EmbeddedEngine
+from gridpact.node.engine.port import QueryResult, Refusal
 from gridpact.node.rpc import LocalApi, NodeStatus, RemoteEngine, rpc_socket_path
 from gridpact.node.rpc import client as remote_module
 from gridpact.node.rpc import messages as messages_module

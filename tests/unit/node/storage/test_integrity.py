@@ -11,9 +11,10 @@ import pytest
 from tests.unit.node.written_ledger import SEED, written_day
 
 from gridpact.core.errors import StoreError
-from gridpact.node import LedgerStore, forget_participant, restore_ledger, snapshot_ledger
+from gridpact.node import LedgerStore, forget_participant, restore_ledger
 from gridpact.node.storage import integrity as soundness_module
 from gridpact.node.storage.integrity import check_soundness
+from gridpact.node.storage.snapshot import snapshot_ledger
 
 
 @pytest.fixture(scope="module")

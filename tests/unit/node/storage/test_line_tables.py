@@ -13,16 +13,11 @@ from tests.unit.node.written_ledger import SEED, written_day
 
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel import Document
-from gridpact.node import (
-    LedgerStore,
-    audit_ledger,
-    forget_participant,
-    restore_ledger,
-    snapshot_ledger,
-)
+from gridpact.node import LedgerStore, audit_ledger, forget_participant, restore_ledger
 from gridpact.node.storage import line_tables
 from gridpact.node.storage.line_tables import PACKS, ROWS, count_lines, save_lines, select_lines
 from gridpact.node.storage.schema import SCHEMA
+from gridpact.node.storage.snapshot import snapshot_ledger
 from gridpact.node.storage.store import DATABASE
 
 

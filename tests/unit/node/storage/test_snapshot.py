@@ -33,10 +33,9 @@ from gridpact.node import (
     forget_participant,
     prove_bill,
     restore_ledger,
-    snapshot_ledger,
 )
 from gridpact.node.replica.sync_server import take_snapshot
-from gridpact.node.storage.snapshot import begin_restore, open_snapshot
+from gridpact.node.storage.snapshot import begin_restore, open_snapshot, snapshot_ledger
 from gridpact.node.storage.snapshot_writer import save_snapshot
 from gridpact.node.storage.store import DATABASE
 

@@ -19,15 +19,9 @@ from gridpact.core.codec import encode
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.ledger.kernel.proofs import ProofError, check_proof, proof_bytes, read_proof
 from gridpact.ledger.rules.keys import RulesInForce
-from gridpact.node import (
-    LedgerStore,
-    audit_ledger,
-    export_participant,
-    prove_bill,
-    restore_ledger,
-    snapshot_ledger,
-)
+from gridpact.node import LedgerStore, audit_ledger, export_participant, prove_bill, restore_ledger
 from gridpact.node.storage.schema import expected_schema, schema_of
+from gridpact.node.storage.snapshot import snapshot_ledger
 from gridpact.node.storage.writer_versions import Writer
 
 RELEASED = Path(__file__).parents[3] / "released/6c60bda/forgotten/ledger"

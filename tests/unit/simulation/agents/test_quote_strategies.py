@@ -16,7 +16,8 @@ from gridpact.core.model import (
     Slot,
     SlotPrices,
 )
-from gridpact.simulation.agents import first_shade, next_shade, quotes
+from gridpact.simulation.agents import next_shade, quotes
+from gridpact.simulation.agents.quote_strategies import first_shade
 
 PRICES = SlotPrices(
     retail_micro_per_kwh=320_000, feed_in_micro_per_kwh=80_000, network_fee_micro_per_kwh=50_000

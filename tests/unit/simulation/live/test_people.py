@@ -26,7 +26,8 @@ from gridpact.core.model import (
 )
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, ReadingPayload, ReportReading
-from gridpact.node import LedgerStore, Refusal, SimulatedKeys, Wallet, audit_ledger
+from gridpact.node import LedgerStore, SimulatedKeys, Wallet, audit_ledger
+from gridpact.node.engine.port import Refusal
 from gridpact.simulation.live import LiveMarket, StandingLimits
 from gridpact.simulation.live import run as live_run
 

@@ -15,9 +15,9 @@ from gridpact.apps.meter.sources.mbus import MBus
 from gridpact.apps.meter.sources.mqtt import Mqtt
 from gridpact.apps.meter.sources.p1 import P1
 from gridpact.apps.meter.sources.sml import Sml
-from gridpact.apps.meter.sources.source import Source, SourceError
+from gridpact.apps.meter.sources.source import Source
 
-__all__ = ["SOURCES", "Source", "SourceError"]
+__all__ = ["SOURCES", "Source"]
 
 SOURCES: dict[str, type[Any]] = {
     "mqtt": Mqtt,

@@ -1,6 +1,6 @@
 """Cloud provider processes and their client; see `docs/explanation/outsourcing.md`."""
 
-from gridpact.simulation.outsourcing.providers.client import JobOutcome, Terms, outsource
+from gridpact.simulation.outsourcing.providers.client import Terms, outsource
 from gridpact.simulation.outsourcing.providers.provider import HONEST, Provider
 
-__all__ = ["HONEST", "JobOutcome", "Provider", "Terms", "outsource"]
+__all__ = ["HONEST", "Provider", "Terms", "outsource"]

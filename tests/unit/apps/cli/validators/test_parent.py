@@ -41,9 +41,10 @@ from gridpact.community.views.governance.anchoring import (
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, write_atomically
-from gridpact.node import LedgerStore, restore_ledger, snapshot_ledger
+from gridpact.node import LedgerStore, restore_ledger
 from gridpact.node.rpc.server import is_listening, rpc_socket_path
 from gridpact.node.signer.keyfile import PASSPHRASE
+from gridpact.node.storage.snapshot import snapshot_ledger
 
 pytestmark = pytest.mark.usefixtures("quick_keys")
 PERIOD, INVOICE = "2026-11", "documents/2026-11/2026-0001.pdf"

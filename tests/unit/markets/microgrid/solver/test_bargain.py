@@ -18,10 +18,10 @@ from gridpact.markets.microgrid.solver import (
     clear_microgrids,
     pair_prices,
     programme_of,
-    proportional_flows,
     roll,
     solve_together,
 )
+from gridpact.markets.microgrid.solver.prices import proportional_flows
 from gridpact.markets.microgrid.solver.solution import scales
 
 Window = tuple[MicrogridTerms, list[MicrogridBid]]

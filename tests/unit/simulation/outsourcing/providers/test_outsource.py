@@ -20,7 +20,8 @@ from gridpact.energy.carbon.masking.problem import Problem
 from gridpact.energy.carbon.masking.provider import solve_clear
 from gridpact.ledger.settlement.arbitration import CENTRE, GRID, Mode, Stage
 from gridpact.ledger.settlement.provider_reputation import Standings
-from gridpact.simulation.outsourcing.providers import JobOutcome, Provider, Terms, outsource
+from gridpact.simulation.outsourcing.providers import Provider, Terms, outsource
+from gridpact.simulation.outsourcing.providers.client import JobOutcome
 
 FAULTY_PROVIDER = str(Path(__file__).with_name("faulty_provider.py"))
 HONEST = {name: Provider(name) for name in ("I", "II", "III")}
