@@ -100,7 +100,7 @@ def _keys(draft: Draft, member: str) -> set[str]:
 
 def _must_remain(rules: Rules, draft: Draft, member: str) -> bool:
     """Return whether the member is a validator, or has a role that a closure must not revoke."""
-    if rules.genesis.released is not None:
+    if rules.genesis.genesis3_file is not None:
         return False
     roles = draft.require(party_key(member), Party).roles
     return member in get_seats(rules.genesis, draft).list_connected() or (

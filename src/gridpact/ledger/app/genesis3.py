@@ -74,7 +74,7 @@ def read(file: Genesis) -> now.Genesis:
     """Convert the file to the in-memory genesis."""
     markets = [_read_market(market) for market in file.markets]
     fields = asdict(file)
-    fields.update(markets=markets, released=file)
+    fields.update(markets=markets, genesis3_file=file)
     return now.Genesis(**fields)
 
 

@@ -20,7 +20,7 @@ from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.kernel.versions import version_problem
 from gridpact.ledger.policy.office import FeeBasis
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.ledger.rules.interfaces import KNOWN_RULES, RELEASED_RULES, RULES_VERSION
+from gridpact.ledger.rules.interfaces import GENESIS3_RULES, KNOWN_RULES, RULES_VERSION
 
 GENESIS_VERSION = 4
 """Format version of new files without terms; `genesis5.VERSION` is that of real markets."""
@@ -71,7 +71,7 @@ def _file_of(genesis: Genesis) -> Wire:
         return genesis5.write(genesis)
     is_plain = not (genesis.terms or genesis.seats or genesis.rehearsal or genesis.succession)
     invariant(is_plain, "terms and seats need genesis version 5")
-    return genesis.released or genesis4.write(genesis)
+    return genesis.genesis3_file or genesis4.write(genesis)
 
 
 def genesis_from_json(data: bytes, where: str, writer: str = "") -> Genesis:
@@ -125,8 +125,8 @@ def _version_problem(version: object, rules: object, writer: str = "") -> str:
 def _problems(genesis: Genesis) -> list[str]:
     """Return the semantic errors of a genesis that matches its schema."""
     errors = []
-    released = genesis.released is not None
-    oldest, newest = (RELEASED_RULES,) * 2 if released else (RELEASED_RULES + 1, RULES_VERSION)
+    is_v3 = genesis.genesis3_file is not None
+    oldest, newest = (GENESIS3_RULES,) * 2 if is_v3 else (GENESIS3_RULES + 1, RULES_VERSION)
     if genesis.version == genesis5.VERSION:
         oldest = genesis5.FIRST_RULES
     if genesis.version == genesis6.VERSION:
@@ -146,8 +146,8 @@ def _problems(genesis: Genesis) -> list[str]:
             errors.append(f"{field}: needs at least one entry and unique ids; found {ids}")
     for market in genesis.markets:
         errors.extend(MECHANISMS[market.mechanism].problems(market))
-    if isinstance(genesis.released, genesis3.Genesis):
-        errors.extend(genesis3.problems(genesis.released))
+    if isinstance(genesis.genesis3_file, genesis3.Genesis):
+        errors.extend(genesis3.problems(genesis.genesis3_file))
     else:
         errors.extend(genesis4.problems(genesis))
         errors.extend(genesis5.list_problems(genesis))

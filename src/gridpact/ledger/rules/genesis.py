@@ -187,8 +187,8 @@ class Genesis(msgspec.Struct, frozen=True):
     fallback: FallbackRule
     voting: str = "fixed"
     """Key of `voting.POLICIES`: the policy that updates voting weights after each round."""
-    released: Wire | None = None
-    """The original file if it has an older format, kept because its hash is the chain id."""
+    genesis3_file: Wire | None = None
+    """The original file if it has version 3, kept because its hash is the chain id."""
     terms: list[MarketTerms] = []
     """Initial terms, at most one per market; only in files of version 5."""
     rehearsal: Rehearsal | None = None

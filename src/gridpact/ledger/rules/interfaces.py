@@ -33,9 +33,9 @@ SIMULATION_RULES = 5
 SIMULATION_RULES_MAX = 6
 """Latest version for a scenario, whose one operator also stands for the office. Only a negative
 retail price needs a later one."""
-RELEASED_RULES = 4
+GENESIS3_RULES = 4
 """Version of the rules that chains with a version 3 genesis file keep permanently."""
-KNOWN_RULES = range(RELEASED_RULES, RULES_VERSION + 1)
+KNOWN_RULES = range(GENESIS3_RULES, RULES_VERSION + 1)
 """Versions of the rules that this gridpact can run."""
 
 
@@ -175,7 +175,7 @@ class KindRule:
     """Returns the order within the type, given sender and body; by default the signed time."""
     enters: Entering | None = None
     """Public part of the effect on parties or meters, replayed alone once payloads are erased."""
-    since: int = RELEASED_RULES
+    since: int = GENESIS3_RULES
     """Version of the rules that introduced the type."""
     contradicts: Callable[[Draft, Rules, Any, Any], bool] | None = None
     """Predicate that is true if the state shows that an honest sender would not have sent this

@@ -1,6 +1,6 @@
 """The two-stage double auction on the ledger."""
 
-from gridpact.ledger.rules.interfaces import RELEASED_RULES
+from gridpact.ledger.rules.interfaces import GENESIS3_RULES
 from gridpact.markets.order_book.market import order_book
 
-AUCTION = order_book("auction", since=RELEASED_RULES)
+AUCTION = order_book("auction", since=GENESIS3_RULES)

@@ -9,7 +9,7 @@ from gridpact.core.model.microgrids import SlotSteps
 from gridpact.ledger.days.slot_settlement import RealSettlement, settles_as_real
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import RELEASED_RULES, KindRule, Mechanism, Sale
+from gridpact.ledger.rules.interfaces import GENESIS3_RULES, KindRule, Mechanism, Sale
 from gridpact.ledger.rules.keys import Leaf, of_slot, position_group, position_key
 from gridpact.ledger.rules.metered_settlement import latest_readings, shared_residual_wh
 from gridpact.ledger.rules.slots import advance, readings_of
@@ -171,7 +171,7 @@ _MECHANISM = Mechanism(
         Leaf("clearing", Clearing, Privacy.SEALED),
         Leaf("steps", SlotSteps, Privacy.OWNED, of_slot, of_a_slot=True),
     ),
-    since=RELEASED_RULES,
+    since=GENESIS3_RULES,
 )
 MICROGRID = RealSettlement(
     _SETTLEMENT,

@@ -65,7 +65,7 @@ class ReplicaValidator(Validator):
         """
         self.settings = read_settings(home)
         genesis = read_genesis(home / GENESIS)
-        if self.settings.changes and genesis.released is None:
+        if self.settings.changes and genesis.genesis3_file is None:
             text = "changes: this chain's ledger gives the voting weights; remove the key"
             raise InputError([Problem(str(home / NODE), text)])
         check_voting(genesis, self.settings.engine, str(home / GENESIS))
@@ -190,7 +190,7 @@ class ReplicaValidator(Validator):
         weights = tuple(application.engine_state.validators)
         if not ENGINES[self.settings.engine].weighted:
             return tuple((name, 1) for name, _ in weights) if follows_seats(application) else ()
-        if self._genesis.released is None:
+        if self._genesis.genesis3_file is None:
             return weights
         return self.settings.weights_at(application.height, dict(weights))
 

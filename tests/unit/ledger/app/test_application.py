@@ -138,7 +138,7 @@ def test_every_genesis_field_affects_the_chain_id() -> None:
         )
         moved = msgspec.structs.replace(with_terms(genesis), version=6, policy=policy)
         names.add(genesis_hash(moved))
-    named = set(genesis.__struct_fields__) - {"released"}  # a released file is hashed as it is
+    named = set(genesis.__struct_fields__) - {"genesis3_file"}  # it is hashed as it is
     assert len(names) == 3 + len(named)
 
 

@@ -20,7 +20,7 @@ from gridpact.ledger.app.genesis_files import (
     genesis_to_bytes,
     genesis_to_json,
 )
-from gridpact.ledger.rules.interfaces import RELEASED_RULES
+from gridpact.ledger.rules.interfaces import GENESIS3_RULES
 from gridpact.markets.microgrid.rules import BargainRules, BargainWeight
 from gridpact.node import SimulatedKeys
 
@@ -103,7 +103,7 @@ def test_a_released_file_keeps_its_bytes_and_its_rules() -> None:
     """Rewriting a released file preserves its bytes and its chain id."""
     data = RELEASED.read_bytes()
     genesis = genesis_from_json(data, "g")
-    assert (genesis.version, genesis.app_version) == (3, RELEASED_RULES)
+    assert (genesis.version, genesis.app_version) == (3, GENESIS3_RULES)
     assert genesis_to_json(genesis) == data
     again = genesis_from_bytes(genesis_to_bytes(genesis))
     assert again == genesis
