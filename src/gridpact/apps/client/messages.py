@@ -116,8 +116,7 @@ class MemberState(msgspec.Struct, frozen=True):
     """The ledger entries that a member's agent needs, all from one block."""
 
     genesis: Base64
-    """Canonical bytes of the genesis file. One of rules 10 is given as of rules 9, so that earlier
-    agents can read it. Take the ledger's id from `/api/market`."""
+    """Canonical bytes of the genesis file."""
     now_s: int
     """Market time, in Unix seconds."""
     entries: dict[str, Base64]

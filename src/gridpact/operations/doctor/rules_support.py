@@ -23,15 +23,12 @@ from gridpact.node.client.outages import NodeDownError
 from gridpact.node.client.submission import read_peer_status, require_node, runs_by_itself
 from gridpact.node.membership.layout import LEDGER
 from gridpact.node.membership.quorum import has_quorum
-from gridpact.node.p2p.probe import Probe, ProbeOutcome
+from gridpact.node.p2p.probe import Probe
 from gridpact.node.rpc.node_state import request_node_state
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.operations.doctor.facts import LedgerFacts, read_ledger_facts, read_validator_facts
 from gridpact.operations.doctor.findings import Finding
 from gridpact.operations.doctor.ports import probe_peers
-
-_LAST_UNREPORTED = 5, "0.1.0"
-"""The rules and the version of the last release that does not answer probes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,16 +117,14 @@ def check_newer_rules(
 def _read_releases(
     own_name: str, ledger: LedgerFacts, probes: Mapping[str, Probe]
 ) -> dict[str, tuple[int, str] | None]:
-    releases = {name: _read_release(probe) for name, probe in probes.items()}
+    """Return each validator's newest rules and its version of gridpact, or None if unknown."""
+    releases = {
+        name: (probe.received.status.rules, probe.received.status.software)
+        for name, probe in probes.items()
+        if probe.received is not None
+    }
     releases[own_name] = RULES_VERSION, __version__
     return {name: releases.get(name) for name in ledger.seats.list_connected()}
-
-
-def _read_release(probe: Probe) -> tuple[int, str] | None:
-    """Return a peer's newest rules and its version of gridpact, or None if they are unknown."""
-    if probe.received is not None:
-        return probe.received.status.rules, probe.received.status.software
-    return _LAST_UNREPORTED if probe.outcome is ProbeOutcome.NO_STATUS else None
 
 
 def require_quorum(folder: Path, version: int) -> RulesSupport:

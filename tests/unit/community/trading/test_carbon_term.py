@@ -56,11 +56,8 @@ def test_each_day_has_the_factor_of_its_terms(tmp_path):
     run("ledger", "audit", folder / "ledger")
     with read_ledger(folder / "ledger") as view:
         state = _build_state(folder, view, "m1")
-    # A released agent reads these.
-    served = decode(TermsHistory, state.entries[terms_key(MARKET)])
-    genesis = genesis_from_bytes(state.genesis)
-    assert (genesis.app_version, genesis.terms) == (9, served.terms[:1])
-    assert [item.region for item in served.terms] == [f"{MARKET}.scarcity"] * 2 + [MARKET]
+    assert genesis_from_bytes(state.genesis) == office.genesis
+    assert decode(TermsHistory, state.entries[terms_key(MARKET)]) == office.terms
 
 
 def test_the_form_changes_the_factor_and_a_move_keeps_it(tmp_path):

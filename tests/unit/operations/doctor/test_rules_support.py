@@ -91,11 +91,11 @@ def test_doctor_suggests_the_next_rules_until_they_are_proposed(net):
 
 def test_the_survey_tells_old_releases_from_missing_answers(net):
     listen(net, {B: OLD})
-    net.listen(C, None)  # The first releases answer no probes.
+    net.listen(C, None)  # It greets, but reports no status.
     survey = survey_rules(net.home, NEXT)
-    assert (survey.outdated, survey.unreachable) == ({B: "0.4.9", C: "0.1.0"}, [D])
-    assert survey_rules(net.home, RULES_VERSION).outdated.keys() == {C}
-    assert survey_rules(net.home, NEXT + 1).outdated.keys() == {OWN, B, C}
+    assert (survey.outdated, set(survey.unreachable)) == ({B: "0.4.9"}, {C, D})
+    assert survey_rules(net.home, RULES_VERSION).outdated == {}
+    assert survey_rules(net.home, NEXT + 1).outdated.keys() == {OWN, B}
 
 
 @pytest.mark.parametrize("others", [{C: OLD, D: OLD}, {C: OLD}, {}])

@@ -16,7 +16,6 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import PermissionDeniedException
 from litestar.handlers import HTTPRouteHandler
 from litestar.params import JSONBody
-from msgspec.structs import replace
 
 from gridpact.apps.client import messages
 from gridpact.apps.client.messages import Challenge, MemberState, SignedRequest
@@ -32,19 +31,15 @@ from gridpact.community.settings.reader import read_settings
 from gridpact.community.trading.own_prices import find_binding_terms, find_next_day
 from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.community.views.energy_history.market_plan import forecast_planned_wh
-from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.app.genesis6 import remove_policy
 from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_bytes
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Account, Privacy, account_key
 from gridpact.ledger.kernel.key_parts import parse_last_part
-from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.ledger.rules.suspension import is_suspended
-from gridpact.ledger.rules.terms import EXTENSION_SINCE, TermsHistory, terms_key
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.operations.agents.contract import MemberView, is_visible, list_schedule
 from gridpact.operations.agents.forecast import HISTORY_DAYS
@@ -198,17 +193,12 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
             )
             if not is_past and name not in _METERED_SUMS and is_visible(key, member):
                 entries[key] = view.store.encoded_value(key) or b""
-    key = terms_key(view.genesis.markets[0].market)
-    if (history := view.get(key, TermsHistory)) is not None:
-        # Released agents cannot decode an extension. No agent needs it, because each opened slot
-        # has its own tariff, and the own prices that bind are in the member's entry of the day.
-        entries[key] = encode(TermsHistory([terms.remove_extension() for terms in history.terms]))
     planned_wh = forecast_planned_wh(folder, Context(view, view.genesis.markets[0], member, now_s))
     coverage = forecast_coverage(view, view.store, now_s)
     day = find_next_day(view)
     binding = find_binding_terms(view)
     return MemberState(
-        _encode_for_agents(view.genesis),
+        genesis_to_bytes(view.genesis),
         now_s,
         entries,
         battery,
@@ -217,14 +207,6 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
         vat_permille=_find_vat_permille(folder, member, day) if day else None,
         supplier_prices_from=max(binding.first_day, day.isoformat()) if binding and day else None,
     )
-
-
-def _encode_for_agents(genesis: Genesis) -> bytes:
-    """Encode a genesis so that the agents of 0.5.0 can read it; no agent needs what is left out."""
-    if genesis.app_version >= EXTENSION_SINCE:
-        terms = [item.remove_extension() for item in genesis.terms]
-        genesis = replace(remove_policy(genesis), app_version=EXTENSION_SINCE - 1, terms=terms)
-    return genesis_to_bytes(genesis)
 
 
 def _find_vat_permille(folder: Path, member: str, day: date) -> int | None:

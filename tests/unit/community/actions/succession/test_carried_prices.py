@@ -16,7 +16,6 @@ from tests.support.sepa_office import TABLE, close_month
 from tests.support.trading_community import run
 from tests.support.witnessed_office import Witnessed
 
-from gridpact.apps.web.api.member import _encode_for_agents
 from gridpact.community.actions.contracts import steps
 from gridpact.community.actions.corrections.past_periods import CorrectPeriod
 from gridpact.community.actions.settings.settings_file import edit_settings
@@ -30,10 +29,10 @@ from gridpact.community.members.enrolment import plan_enrolment
 from gridpact.community.office import KEY, LEDGER, OFFICE, SETTINGS, Office
 from gridpact.community.readings.day_prices import compute_own_prices, get_settled_prices
 from gridpact.community.readings.settlement import build_settlement
-from gridpact.core.codec import decode, encode
+from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
-from gridpact.ledger.app import genesis4, genesis5
+from gridpact.ledger.app import genesis4
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
 from gridpact.ledger.oversight.types import list_notices
 from gridpact.ledger.policy.moves import MoveChanges
@@ -151,7 +150,6 @@ def test_the_policy_is_in_force_after_the_move_and_raises_no_notice(folder):
         assert attempt(folder, kind, body) == Verdict.PROPOSAL_REQUIRED
     close_month(Office.open(folder), 7)
     assert not list_notices(Office.open(folder).view, "community")
-    assert decode(genesis5.Genesis, _encode_for_agents(office.genesis)).version == 5
     market = encode(genesis4.write_market(office.market))
     successor = derive_genesis(office.view, MoveChanges("raft", "fixed", market, [], "", ""))
     assert (successor.version, successor.policy) == (5, None)
