@@ -29,10 +29,7 @@ from gridpact.ledger.settlement.scores import Board, Delivery
 RULES_VERSION = 10
 """Latest version of the rules, which determines the available transactions and mechanisms."""
 SIMULATION_RULES = 5
-"""Version that a scenario's chain starts with, unless it needs a later rule."""
-SIMULATION_RULES_MAX = 6
-"""Latest version for a scenario, whose one operator also stands for the office. Only a negative
-retail price needs a later one."""
+"""Version of the chains of experiments, and the oldest one for a scenario of version 1."""
 GENESIS3_RULES = 4
 """Version of the rules that chains with a version 3 genesis file keep permanently."""
 KNOWN_RULES = range(GENESIS3_RULES, RULES_VERSION + 1)

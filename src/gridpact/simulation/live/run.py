@@ -22,6 +22,7 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.fuel_history import FUEL_LEAF, Fuel, list_fuels
 from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.seats import SIMULATION_PARTY, is_marked_simulated
 from gridpact.node import LedgerStore, SimulatedKeys, Wallet
 from gridpact.node.health.stored_state import StoredState
 from gridpact.operations.agents.quoting import StandingLimits
@@ -36,7 +37,7 @@ from gridpact.simulation.runner import DayTrader, genesis_of
 from gridpact.simulation.runner.genesis import build_fuels
 from gridpact.simulation.runner.standing_limits import TakesLimits
 from gridpact.simulation.scenario import homes_of, import_mg_per_kwh, load_profiles, prices_of
-from gridpact.simulation.scenario.series_tables import check_series
+from gridpact.simulation.scenario.series_tables import check_series, has_negative_retail
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -171,7 +172,7 @@ async def open_run(
     else:
         profiles = await asyncio.to_thread(load_profiles, scenario)
     genesis = genesis_of(scenario, SimulatedKeys(scenario.seed), is_live=True)
-    store = _open_store(folder, genesis, build_fuels(scenario))
+    store = _open_store(folder, genesis, scenario)
     if store.genesis.markets[0].community_rules != genesis.markets[0].community_rules:
         _log.warning("this ledger stays in scenario version 1; the next one gets version 2")
         scenario = replace(scenario, version=1)
@@ -182,18 +183,22 @@ async def open_run(
     return run
 
 
-def _open_store(folder: Path, genesis: Genesis, fuels: dict[str, Fuel]) -> LedgerStore:
+def _open_store(folder: Path, genesis: Genesis, scenario: Scenario) -> LedgerStore:
     """Open the folder's ledger, or create it."""
     if (folder / LEDGER).exists():
         store = LedgerStore.open(folder / LEDGER)
         # A market that an earlier release started goes on under the rules that it began with.
         as_begun = msgspec.structs.replace(genesis, app_version=store.genesis.app_version)
+        needs_marker = scenario.own_tariffs or has_negative_retail(scenario)
+        if not (is_marked_simulated(store.genesis) or needs_marker):  # Rules 5 and 6 have none.
+            parties = [item for item in genesis.parties if item.party != SIMULATION_PARTY]
+            as_begun = msgspec.structs.replace(as_begun, parties=parties)
         if store.genesis.markets[0].community_rules is None:
             market = msgspec.structs.replace(genesis.markets[0], community_rules=None)
             as_begun = msgspec.structs.replace(as_begun, markets=[market])
         is_same = genesis_hash(store.genesis) == genesis_hash(as_begun)
         if is_same and store.keys_with_prefix("slot/"):
-            if _read_fuels(store) == fuels:
+            if _read_fuels(store) == build_fuels(scenario):
                 return store
             is_same = False  # The ledger would reject carbon that is traced with other factors.
         store.close()

@@ -38,8 +38,7 @@ from gridpact.ledger.rules.genesis import (
     Market,
     Validator,
 )
-from gridpact.ledger.rules.interfaces import SIMULATION_RULES, SIMULATION_RULES_MAX
-from gridpact.ledger.rules.own_prices import OWN_PRICES_SINCE
+from gridpact.ledger.rules.interfaces import RULES_VERSION, SIMULATION_RULES
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, SIMULATION_PARTY
 from gridpact.ledger.rules.transactions import NEGATIVE_RETAIL_SINCE, Kind
@@ -86,10 +85,9 @@ def genesis_of(
         extra_roles[ISSUER] = Role.ISSUER
     if scenario.allowances is not None:
         extra_roles[ALLOWANCE_AUTHORITY] = Role.ALLOWANCE_AUTHORITY
-    rules = max(choose_rules(scenario), SIMULATION_RULES_MAX if checks_carbon else 0)
-    retail = (s.prices_micro_per_kwh for s in scenario.tariff.series if s.price == "retail")
-    if is_live and any(min(prices) < 0 for prices in retail):
-        rules = max(rules, NEGATIVE_RETAIL_SINCE)
+    rules = RULES_VERSION
+    if scenario.version == 1 and not scenario.own_tariffs:
+        rules = _choose_version_1_rules(scenario, checks_carbon=checks_carbon, is_live=is_live)
     if rules >= SEPARATION_SINCE:
         # Otherwise the limit on an office's bookings would reject deposits and cap trades of goods.
         extra_roles[SIMULATION_PARTY] = Role.AUDITOR
@@ -108,26 +106,21 @@ def genesis_of(
     return genesis
 
 
-def choose_rules(scenario: Scenario) -> int:
-    """Return the oldest version of the rules that has everything a scenario needs.
-
-    Other scenarios keep their released rules, and therefore their results and hashes.
-    """
-    if scenario.own_tariffs:
-        return OWN_PRICES_SINCE
+def _choose_version_1_rules(scenario: Scenario, *, checks_carbon: bool, is_live: bool) -> int:
+    """Return the oldest rules that a scenario of version 1 can run, which keep its market root."""
     if build_fuels(scenario):
         return FUELS_SINCE
-    if has_negative_retail(scenario):
+    retail = (s.prices_micro_per_kwh for s in scenario.tariff.series if s.price == "retail")
+    if has_negative_retail(scenario) or (is_live and any(min(prices) < 0 for prices in retail)):
         return NEGATIVE_RETAIL_SINCE
-    needs_latest = [
+    needs_rules_6 = [
+        checks_carbon,
         scenario.mechanism == "bilateral",  # unit limits
         scenario.voting == DELEGATED,
         # Such a member can have two equal fee lines, which earlier rules correct wrongly.
         scenario.fee_payer is FeePayer.SHARED and any(m.registers for m in scenario.members),
-        # So can a member whose trades equal its part of the remainder; they share a reference.
-        scenario.mechanism == "blocks" and has_community_rules(scenario),
     ]
-    return SIMULATION_RULES_MAX if any(needs_latest) else SIMULATION_RULES
+    return 6 if any(needs_rules_6) else SIMULATION_RULES
 
 
 def has_community_rules(scenario: Scenario) -> bool:

@@ -36,6 +36,7 @@ from gridpact.core.model import (
     SlotCarbon,
     SlotState,
 )
+from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.markets.bilateral.agents.households import BilateralAgents
 from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.node import LedgerStore, audit_ledger
@@ -232,6 +233,22 @@ def test_a_market_starts_again_when_its_carbon_file_ends(tmp_path: Path) -> None
     live(tmp_path / "live", with_carbon_file(scenario, tmp_path, 300_000), watch)
 
 
+@pytest.mark.parametrize("rules", [5, 6])
+def test_version_2_resumes_under_its_older_rules_and_then_gets_the_latest(
+    tmp_path: Path, rules: int
+) -> None:
+    scenario, folder = replace(two_days(tmp_path), version=2), tmp_path / "live"
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(genesis, "RULES_VERSION", rules)
+        live(folder, scenario, until_stopped)
+        expected = run(scenario, tmp_path / "batch").result.ledger.market_state_root
+    live(folder, scenario, until_over)
+    assert root_after(folder) == expected
+    for name, version in (("before", rules), ("ledger", RULES_VERSION)):
+        with read_ledger(folder / name) as view:
+            assert view.genesis.app_version == version
+
+
 def test_a_market_resumes_under_the_older_rules_that_it_began_with(tmp_path: Path) -> None:
     scenario = scenario_in(tmp_path, slot_length_s=4 * HOUR_S, mechanism="bilateral")
 
@@ -239,7 +256,7 @@ def test_a_market_resumes_under_the_older_rules_that_it_began_with(tmp_path: Pat
         raise StoreError("disk full")
 
     with pytest.MonkeyPatch.context() as patch, capture_logs():
-        patch.setattr(genesis, "choose_rules", lambda _: 5)
+        patch.setattr(genesis, "_choose_version_1_rules", lambda *_, **__: 5)
         patch.delattr(BilateralAgents, "list_registrations")
         patch.setattr(BilateralAgents, "deliver", stop)
         live(tmp_path / "live", scenario, run_to_the_end)

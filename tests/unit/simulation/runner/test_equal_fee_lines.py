@@ -39,5 +39,5 @@ def test_a_late_reading_ends_in_the_same_fees_as_a_punctual_one(tmp_path):
 
 
 def test_rules_5_keep_their_result_so_that_stored_ledgers_replay(tmp_path, monkeypatch):
-    monkeypatch.setattr(genesis, "choose_rules", lambda _: 5)
+    monkeypatch.setattr(genesis, "RULES_VERSION", 5)
     assert sum_fees_nano(tmp_path, 500) == 62_500_000

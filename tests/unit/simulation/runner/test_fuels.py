@@ -27,7 +27,6 @@ from gridpact.node import audit_ledger
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.carbon_audit import retrace
-from gridpact.simulation.runner.genesis import choose_rules
 from gridpact.simulation.scenario import load_scenario
 from gridpact.simulation.scenario.setting_effects import list_ineffective_settings
 from gridpact.simulation.study.coverage import list_uncovered
@@ -111,10 +110,9 @@ def test_a_fuel_earns_no_certificates_and_needs_allowances(path: Path) -> None:
     assert dirty_ug > clean_ug
 
 
-def test_only_a_fuel_with_carbon_changes_the_rules_and_needs_a_ledger(path: Path) -> None:
-    rules = choose_rules(build(path, Plant()))
+def test_only_a_fuel_with_carbon_needs_a_ledger(path: Path) -> None:
     for scenario in (build(path, Plant("other")), build(path, Plant("gas"), {})):
-        assert (choose_rules(scenario), list_uncovered(scenario)) == (rules, [])
+        assert list_uncovered(scenario) == []
     (reason,) = list_uncovered(build(path, Plant("gas")))
     assert "fuel" in reason
 

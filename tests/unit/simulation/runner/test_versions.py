@@ -12,12 +12,13 @@ import gridpact
 from gridpact.apps.api import choose_scenario
 from gridpact.core.errors import InputError
 from gridpact.energy.tables.toml_table import Findings, TableReader
+from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.markets.bilateral.io.community import read_community_rules
 from gridpact.markets.bilateral.report.member_page import own_by_member
 from gridpact.markets.bilateral.rules import JointDefault
-from gridpact.node import audit_ledger
+from gridpact.node import SimulatedKeys, audit_ledger
 from gridpact.simulation.runner import run_scenario
-from gridpact.simulation.runner.genesis import market_of
+from gridpact.simulation.runner.genesis import genesis_of, market_of
 from gridpact.simulation.scenario import builtin_scenario
 
 RELEASED_ROOTS = json.loads(Path(__file__).with_name("version_1_roots.json").read_text())
@@ -65,6 +66,11 @@ def test_version_1_keeps_its_market_root(market, tmp_path):
     scenario = replace(village, members=members, slot_length_s=4 * 3600, network=None, carbon=None)
     result = run_scenario(replace(scenario, mechanism=market), tmp_path)
     assert result.ledger.market_state_root == RELEASED_ROOTS[market]
+
+
+@pytest.mark.parametrize(("name", "rules"), [("rural-day-v1", 5), ("rural-day", RULES_VERSION)])
+def test_only_version_2_runs_the_latest_rules(name, rules):
+    assert genesis_of(builtin_scenario(name), SimulatedKeys(1)).app_version == rules
 
 
 @pytest.mark.parametrize(("version", "lines"), [(1, 1), (2, 0)])
