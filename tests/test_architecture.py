@@ -49,7 +49,7 @@ DETERMINISTIC = (
     "!energy.tables.sheet_process",  # limits the workbook library, which only parses
     "ledger",
     "markets",
-    "!markets.*.agents",  # simulated members time their solvers for the report
+    "!markets.*.simulated",  # times its solvers for the report
     "operations.agents",
     "simulation.agents",
     "community.invoicing",
@@ -68,9 +68,21 @@ INTEGER_ONLY = (
     "!markets.*.agents",
     "!markets.*.io",
     "!markets.*.report",
+    "!markets.*.simulated",
     "!markets.*.solver",
 )
 """Code that every replica executes, and that therefore uses no floating-point arithmetic."""
+REAL = (
+    "markets",
+    "!markets.*.io",
+    "!markets.*.report",
+    "!markets.*.simulated",
+    "community",
+    "apps.client",
+    "apps.meter",
+)
+"""Code above `simulation` that can affect real bids and bills, and so imports nothing SIMULATED."""
+SIMULATED = ("simulation", "markets.*.simulated")
 WITHOUT_EXTRAS = (
     "core.codec",
     "core.errors",
@@ -172,8 +184,8 @@ def check_layers(module, source, modules):
             problems.append(f"{module}:{line}: {target} does not exist")
         elif find_layer(target) > find_layer(module):
             problems.append(f"{module}:{line}: {target} lies in a higher layer")
-        elif matches(module, ("community",)) and matches(target, ("simulation",)):
-            problems.append(f"{module}:{line}: real bills must not depend on {target}")
+        elif matches(module, REAL) and matches(target, SIMULATED):
+            problems.append(f"{module}:{line}: real bids and bills must not depend on {target}")
         elif matches(module, INTEGER_ONLY) and matches(target, ("markets.*.solver",)):
             problems.append(f"{module}:{line}: replicas verify results and never run {target}")
     return problems
@@ -378,7 +390,11 @@ def test_trading_and_auditing_need_nothing_that_only_unix_has(tmp_path, monkeypa
         ("core.codec", "from gridpact import run", "higher layer"),
         ("energy.carbon", "def f():\n    from gridpact.ledger import kernel", "higher layer"),
         ("node", "if TYPE_CHECKING:\n    from gridpact import apps", "higher layer"),
-        ("community.views.preview", "import gridpact.simulation.scenario", "real bills"),
+        ("community.views.preview", "import gridpact.simulation.scenario", "real bids"),
+        ("community.office", "import gridpact.markets.blocks.simulated.households", "real bids"),
+        ("markets.blocks.agents.member", "import gridpact.simulation.agents", "real bids"),
+        ("markets.blocks.agents.member", "import gridpact.markets.blocks.simulated", "real bids"),
+        ("apps.meter.orders", "import gridpact.markets.order_book.simulated.orders", "real bids"),
         ("node", "from gridpact.codec import encode", "does not exist"),
         ("markets.blocks.clearing", "import gridpact.markets.blocks.solver.model", "never run"),
     ],

@@ -71,7 +71,7 @@ ORDER_PATH = (
     Box(
         "1. Quote",
         "A household agent or a meter program quotes.",
-        ("markets/order_book/agents/orders.py", "apps/meter/orders.py"),
+        ("markets/order_book/simulated/orders.py", "apps/meter/orders.py"),
     ),
     Box(
         "2. Sign and submit",

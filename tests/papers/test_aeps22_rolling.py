@@ -49,9 +49,9 @@ from gridpact.lab.studies.microgrids.rolling_day import (
     rolling_day,
     unified_day,
 )
-from gridpact.markets.microgrid.agents.sites import PERFECT, STAND_IN, ForecastError
 from gridpact.markets.microgrid.exact import plan_of
 from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
+from gridpact.markets.microgrid.simulated.sites import PERFECT, STAND_IN, ForecastError
 
 CASE = Path(__file__).resolve().parents[2] / "src/gridpact/data/microgrids/aeps22.json"
 MG1, MG2, MG3, MG4 = range(4)

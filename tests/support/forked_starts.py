@@ -37,7 +37,7 @@ PROGRAMS = {
     "gridpact.lab.faults.rehearsal.feeder.shell",
     "gridpact.lab.faults.rehearsal.receipts",
     "gridpact.lab.faulty_providers",
-    "gridpact.markets.microgrid.agents.validator",
+    "gridpact.markets.microgrid.simulated.validator",
     "gridpact.simulation.outsourcing.providers",
     "gridpact.simulation.runner.carbon_validator",
     "tests.released.shifted",

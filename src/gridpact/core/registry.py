@@ -102,7 +102,7 @@ class Listing(NamedTuple):
 
 _NO_ORDERS = Feature.ORDER_BOOK | Feature.GATES | Feature.TIES | Feature.LOCAL_PRICES
 
-_BOOK_AGENTS = "gridpact.markets.order_book.agents.households:OrderBookAgents"
+_BOOK_AGENTS = "gridpact.markets.order_book.simulated.households:OrderBookAgents"
 _BOOK_AGENT = "gridpact.markets.order_book.agents.member:AGENT"
 
 _BUILT_IN = {
@@ -175,10 +175,10 @@ _BUILT_IN = {
         agent="gridpact.markets.microgrid.agents.member:AGENT",
         solver="gridpact.markets.microgrid.agents.solver_duty:propose_clearings",
         leader_solver="gridpact.markets.microgrid.agents.solver_duty:propose_in_turn",
-        leader_program="gridpact.markets.microgrid.agents.validator",
+        leader_program="gridpact.markets.microgrid.simulated.validator",
         solver_packages=("clarabel", "piqp", "scipy"),
         members_max="gridpact.markets.microgrid.io.community:compute_members_max",
-        playing="gridpact.markets.microgrid.agents.operators:MicrogridAgents",
+        playing="gridpact.markets.microgrid.simulated.operators:MicrogridAgents",
         report="gridpact.markets.microgrid.report.page:MicrogridReport",
         settings="gridpact.markets.microgrid.io.settings:MicrogridSettings",
         scenarios="gridpact.markets.microgrid.io.days:microgrid_scenario",
@@ -189,7 +189,7 @@ _BUILT_IN = {
         "Sharing: an allocation key divides the members' feed-in among their consumption",
         "[EGAT], [ENOGRID]",
         ledger="gridpact.markets.sharing.market:SHARING",
-        playing="gridpact.markets.sharing.agents.households:SharingAgents",
+        playing="gridpact.markets.sharing.simulated.households:SharingAgents",
         report="gridpact.markets.sharing.report.page:SharingReport",
         settings="gridpact.markets.sharing.io.settings:SharingSettings",
         history=False,
@@ -204,7 +204,7 @@ _BUILT_IN = {
         definition="gridpact.markets.bilateral.rules:bilateral_market",
         rules="gridpact.markets.bilateral.io.community:read_community_rules",
         agent="gridpact.markets.bilateral.agents.member:AGENT",
-        playing="gridpact.markets.bilateral.agents.households:BilateralAgents",
+        playing="gridpact.markets.bilateral.simulated.households:BilateralAgents",
         report="gridpact.markets.bilateral.report.page:BilateralReport",
         settings="gridpact.markets.bilateral.io.settings:BilateralSettings",
         lacks=_NO_ORDERS | Feature.PREFERENCES,
@@ -216,7 +216,7 @@ _BUILT_IN = {
         definition="gridpact.markets.requests.rules:request_market",
         rules="gridpact.markets.requests.io.community:read_community_rules",
         agent="gridpact.markets.requests.agents.member:AGENT",
-        playing="gridpact.markets.requests.agents.households:RequestAgents",
+        playing="gridpact.markets.requests.simulated.households:RequestAgents",
         report="gridpact.markets.requests.report.page:RequestReport",
         settings="gridpact.markets.requests.io.settings:RequestSettings",
         lacks=Feature.ORDER_BOOK | Feature.QUOTES | Feature.LOCAL_PRICES,
@@ -229,7 +229,7 @@ _BUILT_IN = {
         definition="gridpact.markets.blocks.terms:block_market",
         rules="gridpact.markets.blocks.io.community:read_community_rules",
         agent="gridpact.markets.blocks.agents.member:AGENT",
-        playing="gridpact.markets.blocks.agents.households:BlockAgents",
+        playing="gridpact.markets.blocks.simulated.households:BlockAgents",
         report="gridpact.markets.blocks.report.page:BlockReport",
         settings="gridpact.markets.blocks.io.settings:BlockSettings",
         solver="gridpact.markets.blocks.agents.solver_duty:propose_blocks",

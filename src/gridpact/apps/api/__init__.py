@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from gridpact.apps.api.training.factories import member_env, parallel_env
     from gridpact.apps.api.units import convert_units
     from gridpact.apps.api.verification import ProvedBill, ProvedCarbon, verify_bill, verify_carbon
-    from gridpact.markets.order_book.agents.strategies import LastResult, Quote, QuoteContext
+    from gridpact.markets.order_book.simulated.strategies import LastResult, Quote, QuoteContext
     from gridpact.markets.plugin.book import OrderBook
 else:
     __getattr__, __dir__ = export_lazily(__name__)

@@ -20,8 +20,8 @@ from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.registry import order_books
 from gridpact.core.scratch import scratch_folder
-from gridpact.markets.microgrid.agents.days import first_window
 from gridpact.markets.microgrid.io.window_results import tabulate_members, tabulate_periods
+from gridpact.markets.microgrid.simulated.days import first_window
 from gridpact.markets.order_book.file_clearing import (
     clear_order_file,
     list_prices,

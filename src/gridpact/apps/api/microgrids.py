@@ -25,8 +25,8 @@ def load_microgrids(path: str | Path) -> MicrogridWindow:
         InputError: the file is invalid; lists all problems.
     """
     check_types(path=(path, PATH))
-    from gridpact.markets.microgrid.agents.days import first_window
     from gridpact.markets.microgrid.io import days, window
+    from gridpact.markets.microgrid.simulated.days import first_window
 
     file = Path(path)
     if str(path) not in days.BUILT_IN or file.is_file():

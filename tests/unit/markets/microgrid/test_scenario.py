@@ -14,7 +14,6 @@ from gridpact.apps.api import choose_scenario
 from gridpact.core.errors import InputError
 from gridpact.core.model import RunResult, Scenario, Storage, Turbine
 from gridpact.core.model.microgrids import SteppedBid
-from gridpact.markets.microgrid.agents.days import first_window
 from gridpact.markets.microgrid.outcome import MicrogridOutcome
 from gridpact.markets.microgrid.settings import (
     BargainSettings,
@@ -25,6 +24,7 @@ from gridpact.markets.microgrid.settings import (
     storage_of,
     turbine_of,
 )
+from gridpact.markets.microgrid.simulated.days import first_window
 from gridpact.node import audit_ledger
 from gridpact.simulation.reports.markdown import write_markdown
 from gridpact.simulation.reports.page.report import write_report

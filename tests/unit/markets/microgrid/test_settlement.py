@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 
 from gridpact.core.model import Agreement, BillLine, Flow, LineKind, MicrogridBid, SlotTariff
 from gridpact.core.model.microgrids import Storage, Turbine
-from gridpact.markets.microgrid.agents.costs import realised_cost_nano
 from gridpact.markets.microgrid.settlement import (
     NO_AGREEMENT,
     Delivery,
@@ -20,6 +19,7 @@ from gridpact.markets.microgrid.settlement import (
     charged_wh,
     deliver,
 )
+from gridpact.markets.microgrid.simulated.costs import realised_cost_nano
 
 TARIFF = SlotTariff(300_000, 80_000, 20_000, "north", "2023-11-14")
 NAMES = ("ann", "bob", "dan", "eve")

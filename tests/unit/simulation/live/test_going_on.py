@@ -37,7 +37,7 @@ from gridpact.core.model import (
     SlotState,
 )
 from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.markets.bilateral.agents.households import BilateralAgents
+from gridpact.markets.bilateral.simulated.households import BilateralAgents
 from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.node import LedgerStore, audit_ledger
 from gridpact.operations.view import read_ledger

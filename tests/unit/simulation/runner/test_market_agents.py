@@ -13,7 +13,7 @@ from tests.unit.simulation.runner.small_day import run, scenario_in, with_feeder
 from gridpact.core.model import Phase, Profiles, Scenario, Settlement, SlotPrices, TradeCut
 from gridpact.core.registry import MARKETS
 from gridpact.ledger.rules.genesis import Market
-from gridpact.markets.order_book.agents.households import OrderBookAgents
+from gridpact.markets.order_book.simulated.households import OrderBookAgents
 from gridpact.simulation.reports.markdown import write_markdown
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.reports.summary import run_json

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from gridpact.markets.order_book.agents.households import OrderBookAgents
-from gridpact.markets.order_book.agents.orders import OrderSender
+from gridpact.markets.order_book.simulated.households import OrderBookAgents
+from gridpact.markets.order_book.simulated.orders import OrderSender
 from gridpact.simulation.runner.quoter import Quoter
 
 if TYPE_CHECKING:

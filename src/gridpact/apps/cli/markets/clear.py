@@ -160,9 +160,9 @@ def clear_microgrid(
     """
     from gridpact.apps.api import choose_scenario
     from gridpact.core.codec import encode
-    from gridpact.markets.microgrid.agents.days import first_window
     from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT, verify
     from gridpact.markets.microgrid.io.window_results import tabulate_members
+    from gridpact.markets.microgrid.simulated.days import first_window
     from gridpact.markets.microgrid.solver import clear_microgrids
     from gridpact.markets.microgrid.solver.proposal import propose
 

@@ -7,9 +7,9 @@ from random import Random
 import msgspec
 
 from gridpact.ledger.orderbook.orders import Orders
-from gridpact.markets.requests.agents.request_times import RequestSchedule
 from gridpact.markets.requests.matching import accept_offers
 from gridpact.markets.requests.rules import DEFAULT_RULES
+from gridpact.markets.requests.simulated.request_times import RequestSchedule
 from gridpact.markets.requests.suggested_price import suggested_price
 from gridpact.markets.requests.terms import NOTHING_RECENT, RecentTrades
 

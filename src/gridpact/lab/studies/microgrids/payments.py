@@ -16,9 +16,9 @@ from gridpact.core.errors import invariant
 from gridpact.core.model import MicrogridBid
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, PICO_PER_NANO, WH_PER_KWH
 from gridpact.lab.studies.microgrids.rolling_day import Day, Slot, settle
-from gridpact.markets.microgrid.agents.sites import PERFECT, MicrogridSites
 from gridpact.markets.microgrid.exact.bargain import savings_pico, transfers_nano
 from gridpact.markets.microgrid.io.window import MicrogridWindow
+from gridpact.markets.microgrid.simulated.sites import PERFECT, MicrogridSites
 from gridpact.markets.microgrid.solver import pair_prices, programme_of, solve_alone
 
 if TYPE_CHECKING:

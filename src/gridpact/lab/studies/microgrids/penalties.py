@@ -10,8 +10,8 @@ from dataclasses import dataclass
 
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.lab.studies.microgrids.rolling_day import Day, rolling_day, unified_day
-from gridpact.markets.microgrid.agents.sites import STAND_IN, ForecastError
 from gridpact.markets.microgrid.io.window import MicrogridWindow
+from gridpact.markets.microgrid.simulated.sites import STAND_IN, ForecastError
 
 ERRORS = {
     "5 % + 0.9 % per hour": STAND_IN,

@@ -24,8 +24,6 @@ from gridpact.core.model import (
     SlotTariff,
 )
 from gridpact.core.units import UWH_PER_WH, money_nano
-from gridpact.markets.microgrid.agents.costs import realised_cost_nano
-from gridpact.markets.microgrid.agents.sites import ForecastError, MicrogridSites
 from gridpact.markets.microgrid.bargaining import agreements_of
 from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT, plan_of, verify
 from gridpact.markets.microgrid.io.window import MicrogridWindow
@@ -35,6 +33,8 @@ from gridpact.markets.microgrid.settlement import (
     bargain_lines,
     deliver,
 )
+from gridpact.markets.microgrid.simulated.costs import realised_cost_nano
+from gridpact.markets.microgrid.simulated.sites import ForecastError, MicrogridSites
 from gridpact.markets.microgrid.solver.proposal import propose
 
 if TYPE_CHECKING:

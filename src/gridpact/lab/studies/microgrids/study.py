@@ -59,9 +59,9 @@ from gridpact.lab.studies.microgrids.penalties import (
 )
 from gridpact.lab.studies.microgrids.rolling_day import Day, rolling_day, unified_day
 from gridpact.lab.studies.page import MINUS, Progress, Study, Table
-from gridpact.markets.microgrid.agents.sites import PERFECT, STAND_IN
 from gridpact.markets.microgrid.io.days import standin_window
 from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
+from gridpact.markets.microgrid.simulated.sites import PERFECT, STAND_IN
 
 SEEDS = 10
 LEAD = (

@@ -1,1 +1,1 @@
-"""Agents of real and simulated members that sign contracts with each other."""
+"""The agent that signs contracts for a real member."""

@@ -1,1 +1,1 @@
-"""Simulated members that place block orders for deferrable loads."""
+"""The agent of a real member in the block market, and the operator's solver duty."""

@@ -1,1 +1,1 @@
-"""Simulated microgrids: forecasting, bidding and delivery."""
+"""The agent of a real microgrid, its battery's plan, and the solver duty."""

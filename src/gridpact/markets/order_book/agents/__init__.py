@@ -1,1 +1,1 @@
-"""Simulated members of order-book markets: households that quote their forecast net energy."""
+"""The agent of a real member in an order-book market."""

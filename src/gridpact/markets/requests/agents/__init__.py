@@ -1,1 +1,1 @@
-"""Agents of real and simulated members of the request market."""
+"""The agent of a real member in the request market."""

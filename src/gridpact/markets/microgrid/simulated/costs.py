@@ -9,7 +9,6 @@ from gridpact.core.units import PICO_PER_NANO, floor_divide, money_nano
 from gridpact.ledger.days.slot_settlement import share_simulated_remainder
 from gridpact.ledger.rules.metered_settlement import add_grid_lines
 from gridpact.ledger.settlement.sharing import exchanged_wh
-from gridpact.markets.microgrid.agents.days import Day
 from gridpact.markets.microgrid.billing import confirm_agreements
 from gridpact.markets.microgrid.demand_steps import loss_nano
 from gridpact.markets.microgrid.settlement import (
@@ -19,13 +18,14 @@ from gridpact.markets.microgrid.settlement import (
     charged_wh,
     exchange_wh,
 )
+from gridpact.markets.microgrid.simulated.days import Day
 from gridpact.simulation.runner.metering import registers_wh
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from gridpact.core.model import Agreement, BillLine, MicrogridBid, SlotPrices
-    from gridpact.markets.microgrid.agents.days import Data
+    from gridpact.markets.microgrid.simulated.days import Data
 
 _MARKET = "microgrids"
 _TRADE_KINDS = (LineKind.TRANSFER, LineKind.SALE, LineKind.PURCHASE)

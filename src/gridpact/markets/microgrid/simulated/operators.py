@@ -20,15 +20,15 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import PlaceBid
 from gridpact.markets.microgrid.agents.bids import build_bid_transaction
-from gridpact.markets.microgrid.agents.costs import compute_net_wh, slot_costs
-from gridpact.markets.microgrid.agents.days import Data, Day
-from gridpact.markets.microgrid.agents.leaders import NO_BIDS, SolvedSlot, clear_by_leaders
-from gridpact.markets.microgrid.agents.paired_run import simulate_paired_run
 from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT
 from gridpact.markets.microgrid.outcome import MicrogridOutcome, MicrogridSlot
 from gridpact.markets.microgrid.rules import BargainRules
 from gridpact.markets.microgrid.settings import NO_STORAGE, NO_TURBINE, bargaining_of, meters_of
 from gridpact.markets.microgrid.settlement import NO_AGREEMENT, MicrogridReading, charged_wh
+from gridpact.markets.microgrid.simulated.costs import compute_net_wh, slot_costs
+from gridpact.markets.microgrid.simulated.days import Data, Day
+from gridpact.markets.microgrid.simulated.leaders import NO_BIDS, SolvedSlot, clear_by_leaders
+from gridpact.markets.microgrid.simulated.paired_run import simulate_paired_run
 from gridpact.simulation.runner.market_agents import (
     NOTHING_COMPARED,
     AgentResults,

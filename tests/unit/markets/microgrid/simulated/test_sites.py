@@ -14,7 +14,12 @@ from gridpact.core.errors import InvariantError
 from gridpact.core.model import Agreement, MicrogridBid
 from gridpact.core.model.microgrids import Storage, Turbine
 from gridpact.core.units import UWH_PER_WH
-from gridpact.markets.microgrid.agents.sites import PERFECT, STAND_IN, ForecastError, MicrogridSites
+from gridpact.markets.microgrid.simulated.sites import (
+    PERFECT,
+    STAND_IN,
+    ForecastError,
+    MicrogridSites,
+)
 
 PERIODS = 12
 FLAT_WH = 10**8

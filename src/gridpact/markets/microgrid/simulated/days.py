@@ -11,9 +11,7 @@ import msgspec
 from gridpact.core.model import MicrogridBid, MicrogridTerms
 from gridpact.core.units import PERMILLE
 from gridpact.markets.microgrid.agents.bids import build_bid
-from gridpact.markets.microgrid.agents.forecasts import SiteForecasts, forecast_sites
 from gridpact.markets.microgrid.agents.own_costs import apply_own_prices
-from gridpact.markets.microgrid.agents.sites import PERFECT, STAND_IN, ForecastError, MicrogridSites
 from gridpact.markets.microgrid.network_fee import halve_fee
 from gridpact.markets.microgrid.settings import (
     BargainSettings,
@@ -24,6 +22,13 @@ from gridpact.markets.microgrid.settings import (
     storage_of,
 )
 from gridpact.markets.microgrid.settlement import MicrogridReading
+from gridpact.markets.microgrid.simulated.forecasts import SiteForecasts, forecast_sites
+from gridpact.markets.microgrid.simulated.sites import (
+    PERFECT,
+    STAND_IN,
+    ForecastError,
+    MicrogridSites,
+)
 from gridpact.simulation.scenario import load_profiles, prices_of
 from gridpact.simulation.scenario.homes import list_member_days
 from gridpact.simulation.scenario.own_tariffs import MemberPrices, price_members

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.markets.bilateral.acceptance import ACCEPTANCES_MAX, draw_lot
-from gridpact.markets.bilateral.agents.negotiation import Agreement, build_agreement
 from gridpact.markets.bilateral.agents.pricing import (
     Candidate,
     choose_offer,
     draw_offer_lot,
     seeks_offer,
 )
+from gridpact.markets.bilateral.simulated.negotiation import Agreement, build_agreement
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

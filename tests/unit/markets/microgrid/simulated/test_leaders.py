@@ -9,9 +9,9 @@ from tests.unit.markets.microgrid.test_trading import cut
 
 from gridpact.ledger.rules.terms import Timetable
 from gridpact.ledger.rules.timetable import DayPlan, TradingDay
-from gridpact.markets.microgrid.agents import leaders
-from gridpact.markets.microgrid.agents.validator import SolverServer
 from gridpact.markets.microgrid.io.days import microgrid_scenario
+from gridpact.markets.microgrid.simulated import leaders
+from gridpact.markets.microgrid.simulated.validator import SolverServer
 from gridpact.markets.microgrid.solver import clearing, proposal
 from gridpact.node import EmbeddedEngine, SimulatedKeys, Wallet
 from gridpact.operations.leaders import compute_turn_s

@@ -6,7 +6,7 @@ import pytest
 
 from gridpact.energy.tables.toml_table import Findings, TableReader
 from gridpact.markets.bilateral.io.settings import BilateralSettings
-from gridpact.markets.order_book.agents.units import list_unit_limits
+from gridpact.markets.order_book.simulated.units import list_unit_limits
 from gridpact.markets.order_book.unit_settings import UnitSettings
 from gridpact.simulation.runner.run import run_scenario
 from gridpact.simulation.scenario import load_profiles

@@ -16,11 +16,11 @@ from gridpact.core.errors import GridpactError
 from gridpact.core.model import Forecasting, HomePattern
 from gridpact.core.model.assets import Planning
 from gridpact.core.units import PICO_PER_NANO
-from gridpact.markets.microgrid.agents.costs import compute_net_wh, compute_unbilled_nano
-from gridpact.markets.microgrid.agents.days import Day
-from gridpact.markets.microgrid.agents.forecasts import has_season
 from gridpact.markets.microgrid.settings import NO_STORAGE, in_slot, site_of
 from gridpact.markets.microgrid.settlement import NO_AGREEMENT, charged_wh
+from gridpact.markets.microgrid.simulated.costs import compute_net_wh, compute_unbilled_nano
+from gridpact.markets.microgrid.simulated.days import Day
+from gridpact.markets.microgrid.simulated.forecasts import has_season
 from gridpact.simulation.runner.baseline import simulate_baseline, tabulate_tariffs
 from gridpact.simulation.runner.grid_charges import split_registers
 from gridpact.simulation.runner.population import Population
@@ -28,7 +28,7 @@ from gridpact.simulation.runner.population import Population
 if TYPE_CHECKING:
     from gridpact.core.model import Member, Turbine
     from gridpact.core.quantize import IntArray
-    from gridpact.markets.microgrid.agents.days import Data
+    from gridpact.markets.microgrid.simulated.days import Data
     from gridpact.simulation.runner.market_agents import PairedEnergy
 
 

@@ -1,8 +1,8 @@
 """A validator of a simulated run that solves the clearings that it leads.
 
-`python -m gridpact.markets.microgrid.agents.validator SEED FOLDER` runs it. A simulated ledger has
-no timetable, so the run announces each turn on a socket: a line with the slot's start. The response
-is a line with the solver's error, if any. Bids come from the validator's own ledger.
+`python -m gridpact.markets.microgrid.simulated.validator SEED FOLDER` runs it. A simulated ledger
+has no timetable, so the run announces each turn on a socket: a line with the slot's start. The
+response is a line with the solver's error, if any. Bids come from the validator's own ledger.
 """
 
 from __future__ import annotations
@@ -15,9 +15,9 @@ from pathlib import Path
 
 from gridpact.core.errors import GridpactError
 from gridpact.ledger.rules.keys import CLOCK
-from gridpact.markets.microgrid.agents.leaders import SOLVER_SOCKET
-from gridpact.markets.microgrid.agents.operators import MicrogridAgents
 from gridpact.markets.microgrid.agents.solver_duty import plan_leader_job
+from gridpact.markets.microgrid.simulated.leaders import SOLVER_SOCKET
+from gridpact.markets.microgrid.simulated.operators import MicrogridAgents
 from gridpact.node import EnginePort, SimulatedKeys, Wallet
 from gridpact.node.__main__ import run_process
 from gridpact.node.client.submitter import Author, Submitter, TransactionRequest

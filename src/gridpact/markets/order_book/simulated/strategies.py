@@ -20,7 +20,7 @@ from gridpact.core.user_functions import (
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.device_limits import PowerRange
 from gridpact.ledger.settlement.network_fees import price_limits
-from gridpact.markets.order_book.agents.units import list_unit_limits
+from gridpact.markets.order_book.simulated.units import list_unit_limits
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -10,9 +10,9 @@ from gridpact.core.model import Phase, PlacedOrder, Settlement, Side, SlotState
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import slot_key
-from gridpact.markets.order_book.agents.book_totals import BookSums
-from gridpact.markets.order_book.agents.orders import OrderSender
-from gridpact.markets.order_book.agents.strategies import UserStrategies
+from gridpact.markets.order_book.simulated.book_totals import BookSums
+from gridpact.markets.order_book.simulated.orders import OrderSender
+from gridpact.markets.order_book.simulated.strategies import UserStrategies
 from gridpact.simulation.runner.contract_totals import contracted_trades
 from gridpact.simulation.runner.household_agents import HouseholdAgents
 from gridpact.simulation.runner.market_agents import (

@@ -12,12 +12,12 @@ from gridpact.core.registry import MARKETS
 from gridpact.core.units import MS_PER_S, PERMILLE
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.settlement.network_fees import price_limits
-from gridpact.markets.requests.agents.price_expectation import ExpectedPrices
 from gridpact.markets.requests.agents.pricing import choose_offer_price
-from gridpact.markets.requests.agents.request_times import RequestSchedule
 from gridpact.markets.requests.outcome import GateResult, RequestOutcome
 from gridpact.markets.requests.rules import request_market
 from gridpact.markets.requests.settings import get_request_config, get_spread_permille
+from gridpact.markets.requests.simulated.price_expectation import ExpectedPrices
+from gridpact.markets.requests.simulated.request_times import RequestSchedule
 from gridpact.markets.requests.suggested_price import band_of
 from gridpact.markets.requests.terms import RequestBody, RequestPayload, SupplyCall, call_key
 from gridpact.simulation.runner.baseline import simulate_baseline

@@ -7,9 +7,9 @@ import pytest
 from tests.support.hourly_street import HISTORY_DAYS, describe_street
 
 from gridpact.apps.api import choose_scenario
-from gridpact.markets.microgrid.agents.days import Data, Day
-from gridpact.markets.microgrid.agents.operators import NO_READINGS
 from gridpact.markets.microgrid.io.days import rural_quarters
+from gridpact.markets.microgrid.simulated.days import Data, Day
+from gridpact.markets.microgrid.simulated.operators import NO_READINGS
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.scenario import load_profiles, prices_of
 from gridpact.simulation.scenario.setting_effects import NO_EFFECT, list_ineffective_settings

@@ -16,8 +16,6 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.bilateral.acceptance import draw_lot
-from gridpact.markets.bilateral.agents import negotiation
-from gridpact.markets.bilateral.agents.binding_offers import OfferBook, accept_offers
 from gridpact.markets.bilateral.agents.pricing import intersect_bands, quote_day
 from gridpact.markets.bilateral.offers import OFFERS, ContractOffer, OpenOffers
 from gridpact.markets.bilateral.outcome import BilateralOutcome, PublishedOffer, SignedContract
@@ -27,6 +25,8 @@ from gridpact.markets.bilateral.settings import (
     get_contract_percent,
     negotiates,
 )
+from gridpact.markets.bilateral.simulated import negotiation
+from gridpact.markets.bilateral.simulated.binding_offers import OfferBook, accept_offers
 from gridpact.markets.bilateral.terms import (
     ContractBody,
     ContractTerms,
@@ -34,7 +34,7 @@ from gridpact.markets.bilateral.terms import (
     SlotDeals,
     contract_id,
 )
-from gridpact.markets.order_book.agents.units import list_unit_limits
+from gridpact.markets.order_book.simulated.units import list_unit_limits
 from gridpact.simulation.runner.contract_totals import contracted_trades
 from gridpact.simulation.runner.genesis import billing_day
 from gridpact.simulation.runner.household_agents import HouseholdAgents

@@ -1,0 +1,1 @@
+"""Simulated members that sign contracts with each other."""

@@ -1,0 +1,1 @@
+"""Simulated members that place block orders for deferrable loads."""

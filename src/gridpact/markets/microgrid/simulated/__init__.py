@@ -1,0 +1,1 @@
+"""Simulated microgrids: forecasting, bidding and delivery."""

@@ -1,0 +1,1 @@
+"""Simulated members of the request market."""
