@@ -35,7 +35,7 @@ from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.actions.members.registration.update import apply_update, update_of
 from gridpact.community.actions.payments import bookings, reminder_letters
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.backups.restore import is_restored

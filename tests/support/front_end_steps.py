@@ -11,7 +11,7 @@ from gridpact.community.actions.members import change_requests
 from gridpact.community.actions.members.meter_names import NameMeters
 from gridpact.community.actions.members.preferences import SavePreferences
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun, FetchBankFile
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.unexecuted import MarkNotExecuted
 from gridpact.community.actions.settings import launch
 from gridpact.community.banking import Batch, BatchItem

@@ -43,6 +43,7 @@ from gridpact.community.actions.members import edits as members
 from gridpact.community.actions.members import supplier_prices
 from gridpact.community.actions.payments import bank as payments
 from gridpact.community.actions.payments import opening_balances, reminders, returns
+from gridpact.community.actions.payments.bank_files import CreateBankFiles, WithdrawBankFile
 from gridpact.community.actions.payments.bookings import book as book_statements
 from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.actions.questions import LeaveAsItIs
@@ -325,13 +326,13 @@ def collect_payments(user):
     )
     files = f"{PAYMENTS}/files"
     user.do(
-        payments.CreateBankFiles(),
+        CreateBankFiles(),
         ["bank sepa", "--json"],
         lambda pages: (pages.open(files), pages.post(files)),
     )
     name = batches_of(Office.open(folder))[-1].file
     user.do(
-        payments.WithdrawBankFile(name),
+        WithdrawBankFile(name),
         ["bank withdraw", name, "--json"],
         lambda pages: pages.submit(*[f"{files}/{name}/lost"] * 2),
         accept=["file_maybe_sent"],
@@ -740,7 +741,7 @@ def test_all_front_ends_give_an_equal_monthly_run(mode, original, tmp_path, mail
         with open_front_end(channel, folder) as user:
             front_end_steps.run_month(user, PERIOD, mail_server)
         kinds = {type(action) for action, _ in user.steps}
-        assert kinds - {payments.CreateBankFiles} == front_end_steps.RUN_ACTIONS
+        assert kinds - {CreateBankFiles} == front_end_steps.RUN_ACTIONS
         check_channels(user)
         rows = select_requests(folder)[::-1][earlier:]
         own = [row for row in rows if row.channel != "inbox"]  # The run's steps log the others.

@@ -16,12 +16,8 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact import Community
 from gridpact.community.actions.billing.documents import CancelDocument
-from gridpact.community.actions.payments.bank import (
-    BookPayments,
-    CreateBankFiles,
-    RecordCashPayment,
-    WriteOff,
-)
+from gridpact.community.actions.payments.bank import BookPayments, RecordCashPayment, WriteOff
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.database.requests import FILE, erase_findings
 from gridpact.community.folder_lock import lock_folder

@@ -32,7 +32,8 @@ from gridpact.community.actions.corrections.manual_rows import AddManualRow
 from gridpact.community.actions.corrections.past_periods import CorrectPeriod
 from gridpact.community.actions.members.erasure import forget
 from gridpact.community.actions.payments import bookings
-from gridpact.community.actions.payments.bank import ConfirmRefunds, CreateBankFiles, WriteOff
+from gridpact.community.actions.payments.bank import ConfirmRefunds, WriteOff
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.banking import BankRow, Payment

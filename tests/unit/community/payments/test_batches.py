@@ -15,7 +15,8 @@ from gridpact.apps.cli import app
 from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
-from gridpact.community.actions.payments.bank import BookPayments, CreateBankFiles, WriteOff
+from gridpact.community.actions.payments.bank import BookPayments, WriteOff
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.reminders import Remind, SendReminders
 from gridpact.community.actions.requests import Request
 from gridpact.community.banking import BatchItem, batch_of

@@ -12,11 +12,8 @@ from tests.unit.apps.web.office_client import clicking, press
 from gridpact.community.actions.books.entries import CategorizeEntry
 from gridpact.community.actions.books.other_entries import categorize_entry
 from gridpact.community.actions.monthly_run.approval import ApproveRun
-from gridpact.community.actions.payments.bank import (
-    BookPayments,
-    CreateBankFiles,
-    check_unmatched_entries,
-)
+from gridpact.community.actions.payments.bank import BookPayments
+from gridpact.community.actions.payments.bank_files import CreateBankFiles, check_unmatched_entries
 from gridpact.community.actions.payments.bookings import book, undo
 from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.database.bank import State

@@ -25,7 +25,7 @@ from tests.support.sepa_office import (
 
 from gridpact.community.actions.billing.issuance.close import end_days
 from gridpact.community.actions.members.erasure import forget
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_mandate_versions

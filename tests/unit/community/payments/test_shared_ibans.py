@@ -18,7 +18,7 @@ from tests.unit.community.payments.test_accounts import pay_cash
 from gridpact import Community
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.members.edits import EditMember, ImportMembers
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.bookings import book
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.members.directory import read_people

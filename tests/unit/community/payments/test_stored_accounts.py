@@ -22,7 +22,8 @@ from tests.unit.community.payments.test_accounts import (
 
 from gridpact import Community
 from gridpact.community.actions.payments import bookings
-from gridpact.community.actions.payments.bank import CreateBankFiles, WriteOff
+from gridpact.community.actions.payments.bank import WriteOff
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.banking import BankRow
 from gridpact.community.database.connection import read_database, write_database

@@ -17,7 +17,7 @@ from tests.unit.community.invoicing.test_switzerland import (
     found,
 )
 
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.bookings import book, list_unmatched
 from gridpact.community.invoicing.tax_profile import PROFILES
 from gridpact.community.office import KEY

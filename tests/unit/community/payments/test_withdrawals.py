@@ -19,7 +19,7 @@ from tests.unit.community.payments.test_batches import crash
 
 from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.actions.billing.issuance.close import close
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.bookings import book, confirm_refunds, undo
 from gridpact.community.banking import BatchItem, batch_of
 from gridpact.community.office import KEY, Office

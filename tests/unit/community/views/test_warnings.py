@@ -23,7 +23,7 @@ from tests.support.tariff_settings import edit_settings, time_table
 from tests.support.trading_community import run
 
 from gridpact import Community
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.billing.issue_log import issued_documents

@@ -61,7 +61,7 @@ def _describe_silent(meters: list[SilentMeter]) -> Iterator[str]:
 
 
 def _print_state(snapshot: Snapshot) -> None:
-    from gridpact.community.actions.payments.bank import check_unmatched_entries
+    from gridpact.community.actions.payments.bank_files import check_unmatched_entries
     from gridpact.community.backups.restore import read_restore
     from gridpact.community.billing.issue_log import read_closed_bills
     from gridpact.community.demo_guard import is_demo

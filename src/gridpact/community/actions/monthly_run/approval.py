@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.monthly_run.steps import Report, hash_finding, take_steps
-from gridpact.community.actions.payments.bank import check_unmatched_entries
+from gridpact.community.actions.payments.bank_files import check_unmatched_entries
 from gridpact.community.actions.types import (
     Action,
     ActionOutcome,

@@ -16,7 +16,7 @@ from gridpact.community.actions.backups.schedule import read_schedule, run_backu
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing.documents import ClosePeriod, SendDocuments, hash_documents
 from gridpact.community.actions.execution import apply_plan, make_plan, perform
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.backups.restore import is_restored

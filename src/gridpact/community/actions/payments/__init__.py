@@ -8,12 +8,11 @@ if TYPE_CHECKING:
     from gridpact.community.actions.payments.bank import (
         BookPayments,
         ConfirmRefunds,
-        CreateBankFiles,
         RecordCashPayment,
         UndoBookings,
-        WithdrawBankFile,
         WriteOff,
     )
+    from gridpact.community.actions.payments.bank_files import CreateBankFiles, WithdrawBankFile
     from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
     from gridpact.community.actions.payments.reminders import Remind, SendReminders
     from gridpact.community.actions.payments.returns import EnterReturnReason

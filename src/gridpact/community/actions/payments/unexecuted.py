@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.payments.bank import OUTDATED, check_unmatched_entries
+from gridpact.community.actions.payments.bank import OUTDATED
+from gridpact.community.actions.payments.bank_files import check_unmatched_entries
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.orders import insert_unexecuted

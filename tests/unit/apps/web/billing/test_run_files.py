@@ -31,7 +31,8 @@ from gridpact.community.actions.billing.documents import CancelDocument, ClosePe
 from gridpact.community.actions.corrections.manual_rows import AddManualRow
 from gridpact.community.actions.members.change_requests import RequestChange
 from gridpact.community.actions.monthly_run.approval import ApproveRun
-from gridpact.community.actions.payments.bank import BookPayments, WithdrawBankFile
+from gridpact.community.actions.payments.bank import BookPayments
+from gridpact.community.actions.payments.bank_files import WithdrawBankFile
 from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.billing.run_log import read_runs
 from gridpact.community.members.directory import read_people

@@ -26,7 +26,8 @@ from gridpact.community.actions.billing.documents import CancelDocument, ClosePe
 from gridpact.community.actions.corrections.manual_rows import AddManualRow
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun
-from gridpact.community.actions.payments.bank import CreateBankFiles, RecordCashPayment
+from gridpact.community.actions.payments.bank import RecordCashPayment
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.requests import Request
 from gridpact.community.backups.targets.types import Target
 from gridpact.community.database.connection import write_database

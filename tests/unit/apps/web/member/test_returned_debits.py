@@ -19,7 +19,7 @@ from tests.unit.apps.web.member.test_invoice_pages import list_copied
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.member.payment_state import sum_open_amounts
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.payments.returned_debits import explain_reason
 from gridpact.community.views.snapshot import CommunitySource
 

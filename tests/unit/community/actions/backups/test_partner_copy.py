@@ -30,7 +30,7 @@ from gridpact.community.actions.backups.office_key import decrypt_with_recovery_
 from gridpact.community.actions.backups.records import is_record, stamp_records
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.reminders import SendReminders
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.trading.node_key import NodeKey

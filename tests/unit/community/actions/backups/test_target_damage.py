@@ -24,7 +24,7 @@ from gridpact.community.actions.backups.office_key import replace_key
 from gridpact.community.actions.backups.repair import repair_files
 from gridpact.community.actions.backups.target_copier import COPY_KEY, update_target
 from gridpact.community.actions.billing.documents import CancelDocument
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.backups.targets.local_state import FOLDER, read_target_status
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.settings import PROFILE_FILE

@@ -23,12 +23,8 @@ from gridpact.community.actions.backups.office_copy import ChooseTarget, Release
 from gridpact.community.actions.backups.office_key import replace_key
 from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod, SendDocuments
 from gridpact.community.actions.payments import reminder_letters
-from gridpact.community.actions.payments.bank import (
-    CreateBankFiles,
-    RecordCashPayment,
-    WithdrawBankFile,
-    WriteOff,
-)
+from gridpact.community.actions.payments.bank import RecordCashPayment, WriteOff
+from gridpact.community.actions.payments.bank_files import CreateBankFiles, WithdrawBankFile
 from gridpact.community.actions.payments.reminders import Remind, SendReminders
 from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.actions.succession.rehearsal import make_copy

@@ -25,7 +25,8 @@ from gridpact.community.actions.backups.restoration import extract_target, stage
 from gridpact.community.actions.backups.target_copier import COPY_KEY
 from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
 from gridpact.community.actions.members.edits import EraseMember
-from gridpact.community.actions.payments.bank import CreateBankFiles, WriteOff
+from gridpact.community.actions.payments.bank import WriteOff
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.backups.restore import MARK, read_restore
 from gridpact.community.backups.targets.local_state import FOLDER, read_choice
 from gridpact.community.backups.targets.types import Target

@@ -24,7 +24,7 @@ from gridpact.community.actions.members.change_requests import (
 from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.members.erasure import forget
 from gridpact.community.actions.members.preferences import SavePreferences
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing.types import Mandate

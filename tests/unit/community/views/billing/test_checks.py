@@ -13,7 +13,7 @@ from tests.support.trading_community import run
 from tests.unit.apps.web.office_client import clicking
 
 from gridpact.community.actions.billing.documents import ClosePeriod
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.bookings import book, draft_booking
 from gridpact.community.actions.payments.reminders import Remind, identify_reminder
 from gridpact.community.database.versions import read_version

@@ -412,7 +412,7 @@ def _report_entries(
 
 def _create_files(runner: Runner) -> Output:
     """Write SEPA files for direct debits and payouts; report them and any omitted payments."""
-    from gridpact.community.actions.payments.bank import CreateBankFiles
+    from gridpact.community.actions.payments.bank_files import CreateBankFiles
     from gridpact.community.office import command_line
     from gridpact.community.payments.balances import unconfirmed_refunds
 
@@ -448,7 +448,7 @@ def _enter_reason(runner: Runner, value: str) -> Output:
 
 def _withdraw_file(runner: Runner, file: str) -> Output:
     """Withdraw a file that the bank did not execute, and name the next step."""
-    from gridpact.community.actions.payments.bank import WithdrawBankFile
+    from gridpact.community.actions.payments.bank_files import WithdrawBankFile
     from gridpact.community.office import command_line
 
     office, (payments, outdated) = runner.office, runner.run(WithdrawBankFile(file)).result

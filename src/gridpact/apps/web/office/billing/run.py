@@ -31,7 +31,7 @@ from gridpact.community.actions.monthly_run.approval import (
     hash_file_findings,
 )
 from gridpact.community.actions.monthly_run.steps import Report, read_step_findings
-from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.requests import Request
 from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.billing.run_log import read_runs

@@ -14,7 +14,7 @@ from gridpact.community.actions.backups.schedule import read_failure, read_last_
 from gridpact.community.actions.billing.issuance.readiness import remember_draft
 from gridpact.community.actions.monthly_run.approval import ApproveRun, Proposal
 from gridpact.community.actions.monthly_run.steps import read_step_findings
-from gridpact.community.actions.payments.bank import check_payment_questions
+from gridpact.community.actions.payments.bank_files import check_payment_questions
 from gridpact.community.actions.types import Plan, compute_digest
 from gridpact.community.backups.restore import is_restored
 from gridpact.community.backups.targets.local_state import read_target_status

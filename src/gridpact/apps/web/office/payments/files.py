@@ -17,7 +17,7 @@ from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.listing import build_listing
 from gridpact.apps.web.office.run_link import locate_run
 from gridpact.community.actions.monthly_run.approval import hash_file_findings
-from gridpact.community.actions.payments.bank import (
+from gridpact.community.actions.payments.bank_files import (
     CreateBankFiles,
     WithdrawBankFile,
     check_payment_questions,
