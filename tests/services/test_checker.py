@@ -252,8 +252,9 @@ def correct_november(home: Path, mode: str) -> list[tuple[Path, str]]:
         community.apply(CorrectPeriod(PERIOD, facts))
         community.apply(AddManualRow("m1", -120, "Refund", PERIOD), accept=["correction_pending"])
         community.apply(CancelDocument(before[-1].document.number))
-        community.apply(ClosePeriod(PERIOD))
-        community.apply(ClosePeriod("2026-12"))
+        accept = ["market_estimates"] if mode == "trading" else []
+        community.apply(ClosePeriod(PERIOD), accept=accept)
+        community.apply(ClosePeriod("2026-12"), accept=accept)
     later = [row.document for row in issued_documents(Office.open(folder)) if row not in before]
     kinds = {line.adjustment.kind for item in later for line in item.lines if line.adjustment}
     assert kinds == {"fee", "vat", "manual"}

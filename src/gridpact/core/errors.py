@@ -17,6 +17,11 @@ from typing import Protocol
 class GridpactError(Exception):
     """Base class of all expected errors; any other exception that escapes is a bug."""
 
+    def __reduce__(self) -> tuple[object, ...]:
+        # An error from a worker process is pickled. By default it would be rebuilt by calling the
+        # class with its message, but most subclasses take other arguments.
+        return type(self).__new__, (type(self), *self.args), self.__dict__
+
 
 class Translatable(Protocol):
     """A translatable text, such as a `Message` of `core.text.translation`; `str` gives English."""
