@@ -152,7 +152,8 @@ def jit(signature: str | None = None, **options: Any) -> Callable[[Function], Fu
             return function
         if can_cache:
             with suppress(RuntimeError):  # "no locator available"
-                dispatcher._cache = OptionalCache(function)  # noqa: SLF001 - as `enable_caching` does
+                cache = OptionalCache(function)  # type: ignore[no-untyped-call]
+                dispatcher._cache = cache  # noqa: SLF001 - as `enable_caching` does
         if signature:
             dispatcher.compile(signature)
             dispatcher.disable_compile()

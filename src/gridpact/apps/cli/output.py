@@ -117,7 +117,7 @@ def problem_lines(problems: Sequence[Problem]) -> list[str]:
     for problem in problems:
         kind = re.sub(r"('[^']*')|\d+", r"\1", str(problem))
         alike.setdefault(kind, []).append(problem)
-    lines = []
+    lines: list[str] = []
     for group in alike.values():
         lines += map(_format_problem, group[:ALIKE_SHOWN])
         if more := group[ALIKE_SHOWN:]:
