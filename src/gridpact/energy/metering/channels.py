@@ -22,7 +22,7 @@ from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, find_drop
 from gridpact.energy.metering.register_ends import describe_rise
 from gridpact.energy.metering.slots import Intervals
 from gridpact.energy.metering.types import Flag, RegisterEnds
-from gridpact.energy.tables.fixed_point import decimal_point
+from gridpact.energy.tables.fixed_point import confirm_decimal_point, decimal_point
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -63,7 +63,11 @@ class ChannelReader:
         self._interval_s = timeline.interval_s
         self._drop_hint = timeline.drop_hint
         columns = {ch.column: layout.rows.columns[ch.column] for ch in layout.channels}
-        decimal = layout.decimal or decimal_point(columns.values())
+        decimal = (
+            confirm_decimal_point(columns.values(), layout.decimal)
+            if layout.decimal
+            else decimal_point(columns.values())
+        )
         if decimal is None:
             message = join_messages(
                 "; ",

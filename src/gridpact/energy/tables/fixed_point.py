@@ -154,6 +154,24 @@ def decimal_point(columns: Iterable[pl.Series]) -> str | None:
     return None if signs == {","} else "."
 
 
+def confirm_decimal_point(columns: Iterable[pl.Series], expected: str) -> str:
+    """Return a format's decimal mark, unless a file's leading numbers prove the other one.
+
+    A file with decimal commas has points once it is saved as a workbook, and its 1.079 is not 1079.
+    """
+    import polars as pl
+
+    other = ",."[expected == ","]
+    proof = rf"^\s*[+-]?(0[{other}]\d+|\d+[{other}](\d\d?|\d{{4,}}))\s*$"
+    is_proved = False
+    for column in columns:
+        values = column.head(SAMPLE).cast(pl.String)
+        if values.str.contains(expected, literal=True).any():
+            return expected
+        is_proved = is_proved or values.str.contains(proof).any()
+    return other if is_proved else expected
+
+
 def above(numbers: pl.Series, limit: int) -> pl.Series:
     """Return a mask of the numbers above a limit, which is in the same fixed-point units."""
     import polars as pl

@@ -120,7 +120,8 @@ def _rule_out_power(channels: Sequence[Channel], interval_s: int) -> None:
     if daily * wh_per_unit(power, interval_s) < HOUSEHOLD_WH_A_DAY[0]:
         return
     question = Message(
-        "{columns} states no unit, and may be mean power in {power} instead of energy in {energy}",
+        "no unit is stated for {columns}; the values may be mean power in {power} instead of "
+        "energy in {energy}",
         columns=list_names(channels),
         power=words.UNIT_NAMES[power],
         energy=words.UNIT_NAMES[energy],

@@ -139,6 +139,18 @@ def test_a_decision_about_a_format_is_remembered_backed_up_and_can_be_undone(fol
     assert call("community", "import", folder, third).code == 2
 
 
+@pytest.mark.parametrize("marks", [",.", ".,"])
+def test_a_stored_format_reads_a_file_with_the_other_decimal_mark(folder, tmp_path, marks):
+    for day, mark in zip((DAY, DAY + timedelta(1)), marks, strict=True):
+        loads = ["0.25"] * 6 + ["1.079"] * 2 + ["0.5"] * 16
+        rows = [f"{day} {h:02}:00;{load};{0.5 * (8 <= h < 16)}" for h, load in enumerate(loads)]
+        path = tmp_path / f"{day}.csv"
+        path.write_text("\n".join([f"time;{ADA};{SUN}", *rows]).replace(".", mark))
+        result = call("community", "import", folder, path, "--accept=unusual_amount")
+        assert (result.code, consumption_wh(folder, day)) == (0, 11_658), result.err
+        assert [path.name for path in (folder / "formats").iterdir()] == ["confirmed-1.toml"]
+
+
 def test_a_terminal_asks_which_interpretation_is_right(folder, tmp_path):
     assert on_a_terminal("import", folder, ambiguous_file(tmp_path, DAY), typed="1\ny\n") == 0
     assert (
