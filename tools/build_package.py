@@ -9,7 +9,6 @@ import argparse
 import os
 import platform
 import re
-import shlex
 import shutil
 import subprocess
 import sys
@@ -26,7 +25,6 @@ from licences import COPYLEFT, PERMISSIVE, allowed, licence_of
 
 ROOT = Path(__file__).resolve().parent.parent
 LICENCE_FILE = re.compile(r"(?i)\.dist-info/licenses/|(^|/)(licen[cs]e|copying|notice)[^/]*$")
-OWN_PYTHON = f"3.{sys.version_info.minor}"
 
 
 class Release(NamedTuple):
@@ -52,12 +50,8 @@ def run(*command: str | Path, cwd: Path = ROOT, **variables: str) -> str:
 
 
 def find_own_release() -> Release:
-    """Return this machine's release, or end unless the running Python is that release's."""
+    """Return this machine's release."""
     system = run("py3versions", "--default").removeprefix("python")
-    if system != OWN_PYTHON:
-        sys.exit(
-            f".venv has {OWN_PYTHON}, not {system}; use a new clone and PYTHON=/usr/bin/python3."
-        )
     number = platform.freedesktop_os_release().get("VERSION_ID", "sid")
     return Release(number, system, platform.libc_ver()[1])
 
@@ -118,10 +112,10 @@ def write_source(source: Path, release: Release) -> None:
     shutil.copy(ROOT / "CHANGELOG.md", source)
 
 
-def try_command(package: Path, folder: Path) -> None:
+def try_command(package: Path, release: Release, folder: Path) -> None:
     """Unpack the package, and let its own environment found a community and load the web app."""
     run("dpkg-deb", "--extract", package, folder)
-    dependency = f"usr/bin/python{OWN_PYTHON}"
+    dependency = f"usr/bin/python{release.python}"
     (folder / dependency).symlink_to(f"/{dependency}")  # The environment's link is relative.
     script = folder / "usr/bin/gridpact"
     interpreter, *options = script.read_text("utf-8").splitlines()[0].removeprefix("#!/").split()
@@ -133,10 +127,10 @@ def try_command(package: Path, folder: Path) -> None:
     run(*python, "-c", "import gridpact.apps.sites.folder, gridpact.apps.web.server")
 
 
-def build_package(release: Release, installer: list[str], wheel: Path) -> Path:
+def build_package(release: Release, wheel: Path) -> Path:
     """Write a release's package to dist, in place of any earlier one, and return its path."""
     source = wheel.with_name("source")
-    install_wheels(installer, wheel, source / "site-packages")
+    install_wheels(choose_installer(release), wheel, source / "site-packages")
     write_source(source, release)
     # Nothing is compiled, so build-essential is not needed.
     options = "--build=binary", "--no-sign", "--no-pre-clean", "--ignore-builtin-builddeps"
@@ -155,7 +149,6 @@ def main() -> None:
     known = {release.number: release for release in RELEASES}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("releases", nargs="*", help=f"any of {', '.join(known)}")
-    parser.add_argument("--installer", help="command that installs wheels for this machine")
     arguments = parser.parse_args()
     if unknown := set(arguments.releases) - known.keys():
         parser.error(f"Debian {min(unknown)} is unknown; choose from {', '.join(known)}")
@@ -164,11 +157,12 @@ def main() -> None:
     with TemporaryDirectory(prefix="gridpact-package-") as work:
         (wheel,) = map(Path, WheelBuilder(str(ROOT)).build(directory=work, versions=["standard"]))
         for release in map(known.get, arguments.releases):
-            print(build_package(release, choose_installer(release), wheel))
-        if arguments.installer:
-            package = build_package(find_own_release(), shlex.split(arguments.installer), wheel)
+            print(build_package(release, wheel))
+        if not arguments.releases:
+            own = find_own_release()
+            package = build_package(own, wheel)
             print(package)
-            try_command(package, Path(work, "unpacked"))
+            try_command(package, own, Path(work, "unpacked"))
 
 
 if __name__ == "__main__":

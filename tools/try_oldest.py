@@ -1,7 +1,7 @@
 """Use this checkout with the lowest versions of its dependencies that `pyproject.toml` allows.
 
-Versions without a wheel for the running Python are skipped, so only the oldest supported Python
-tests all bounds. It needs the package `uv`, which `make try-oldest` installs.
+Versions without a wheel for the Python in the argument are skipped, so only the oldest supported
+Python tests all bounds. It needs the package `uv`, which `make try-oldest` installs.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ from try_release import ROOT, bill_community, run, use
 START_WAIT_S = 180
 
 
-def install_oldest(folder: Path) -> None:
+def install_oldest(python: str, folder: Path) -> None:
     """Install the checkout with the extra `web` into a new environment in the folder."""
     uv, environment = [sys.executable, "-m", "uv"], folder / "environment"
-    run([*uv, "venv", "--python", sys.executable, environment], folder)
+    run([*uv, "venv", "--python", python, environment], folder)
     install = [*uv, "pip", "install", "--python", environment, "--resolution", "lowest-direct"]
     wheels = ["--only-binary=:all:", "--no-binary=gridpact"]
     # In the clone, uv reads the project's settings, as it does for a user.
@@ -61,7 +61,7 @@ def main() -> None:
         # Numba would otherwise replace the checkout's compiled functions with older ones.
         os.environ["NUMBA_CACHE_DIR"] = str(folder / "numba")
         os.environ["NUMBA_OPT"] = "0"  # With so little data, optimising takes longer than it saves.
-        install_oldest(folder)
+        install_oldest(sys.argv[1], folder)
         use(("--help", "community close --help"), folder)
         bill_community(folder)
         serve_page(folder)
