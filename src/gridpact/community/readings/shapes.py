@@ -88,11 +88,14 @@ def check_shapes(members: Sequence[Member], new: DayTotals, stored: DayTotals) -
     meters, findings = _Meters(new, stored), []
     for member in members:
         plants = [(point_id(held.point), FEED_IN) for held in member.holdings if held.gives]
+        # In Austria, a household's consumption and its surplus have a metering point each.
+        has_own_use = any(held.takes for held in member.holdings)
         for point, direction, days in select_series(member, new):
             series = point_id(point), direction
             name = member.name if point == member.name else f"{member.name}, {point}"
             is_plant = not any(held.takes for held in member.holdings if held.point == point)
-            for code, faulty in meters.find_faults(series, days, plants, is_plant=is_plant).items():
+            faults = meters.find_faults(series, days, plants, has_own_use=has_own_use)
+            for code, faulty in faults.items():
                 is_unexplained = is_plant and _is_weak_in_summer(faulty)
                 weak_level = Level.CONFIRM if is_unexplained else Level.WARNING
                 level = weak_level if code == "weak_plant" else Level.CONFIRM
@@ -132,13 +135,13 @@ class _Meters:
         days: Days,
         plants: Sequence[tuple[str, int]],
         *,
-        is_plant: bool,
+        has_own_use: bool,
     ) -> dict[str, dict[date, float]]:
         """Return the faulty days by code, each with its energy as a multiple of the usual one.
 
         Args:
             plants: the feed-in series of the same member.
-            is_plant: whether the point only feeds in. A household may use all of its own power.
+            has_own_use: whether the member consumes too, and so may use all its power for days.
         """
         faults: dict[str, dict[date, float]] = defaultdict(dict)
         # Sound days of the file become reference days, so a first import is checked as well.
@@ -166,7 +169,8 @@ class _Meters:
             else:
                 code = self._check_feed_in(series, day, total, norm)
                 recent = (day - timedelta(back) for back in range(WEAK_DAYS))
-                if not code and is_plant and all(self._is_weak(series, d, norm) for d in recent):
+                is_weak = (self._is_weak(series, other, norm) for other in recent)
+                if not code and not has_own_use and all(is_weak):
                     code = "weak_plant"
                 if not code and self._had_dim_week(series, day, norm):
                     code = "weak_plant"

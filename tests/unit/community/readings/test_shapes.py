@@ -149,6 +149,22 @@ def test_a_tenth_of_the_feed_in_in_july_is_a_question_unless_a_household_may_use
     assert (finding.code, finding.level) == ("weak_plant", level)
 
 
+@pytest.mark.parametrize(
+    ("is_household", "days", "is_asked"), [(False, 3, True), (True, 3, False), (True, 7, True)]
+)
+def test_own_use_explains_a_few_weak_days_on_a_separate_feed_in_point(is_household, days, is_asked):
+    plant = Holding(point="a", takes=False, gives=True)
+    holdings = (plant, Holding(point="home", takes=True)) if is_household else (plant,)
+    members = [Member(party=Party(id="1", name="Ada"), holdings=holdings)]
+    july = 242
+    stored = totals(FEED_IN, [SOLAR] * 20, july - 20)
+    for point in "bc":
+        stored |= totals(FEED_IN, [SOLAR] * (20 + days), july - 20, point)
+    findings = check_shapes(members, totals(FEED_IN, [scale(SOLAR, 0.1)] * days, july), stored)
+    expected = [("weak_plant", Level.CONFIRM)] if is_asked else []
+    assert [(finding.code, finding.level) for finding in findings] == expected
+
+
 def test_the_wind_may_rise_all_day():
     rising = [3 * hour**2 for hour in range(24)]
     assert check(FEED_IN, [[900] * 24] * 10, rising) == []
