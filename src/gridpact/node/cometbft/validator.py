@@ -22,7 +22,6 @@ from gridpact.node.cometbft.reconnection import Reconnection
 from gridpact.node.cometbft.server import AbciServer
 from gridpact.node.cometbft.state_sync import StateSync
 from gridpact.node.guard.report import SigningReport
-from gridpact.node.guard.service import must_ask
 from gridpact.node.health.metrics import (
     Address,
     Counts,
@@ -89,11 +88,8 @@ class CometbftValidator(Validator):
         except BaseException:
             self.adapter.close()
             raise
-        # Releases that can run only untimed chains under older rules close a connection on an
-        # unknown channel.
-        is_pushed = self.adapter.application.is_timed or must_ask(self.adapter.application)
         self._statuses = self.link.mesh.statuses = StatusExchange(
-            lambda: self.adapter.application.height, is_pushed=is_pushed
+            lambda: self.adapter.application.height
         )
         self.adapter.fetch = self.link.fetch
         self.server = AbciServer(self.adapter.answer, self._on_failure)

@@ -21,8 +21,6 @@ from gridpact.node.p2p import Mesh
 from gridpact.node.signer.recovery import Rollback, read_rollback, write_rollback
 from gridpact.node.signer.statements import Point, Reader
 
-ANSWERS_SINCE = 7
-"""Every release that can execute this rules version has a guard."""
 TICK_S = 1.0
 """Interval of repeated requests, and the longest that a peer's statement stays unsynced."""
 PATIENCE_S = 5.0
@@ -33,7 +31,7 @@ _log = get_logger(__name__)
 
 
 def must_ask(application: Application) -> bool:
-    """Return whether the rules in force guarantee that the peers can answer."""
+    """Return whether a validator waits for a quorum's answers under the rules in force."""
     return separates_duties(application.rules, application.state.draft(application.phase))
 
 
@@ -78,9 +76,6 @@ class GuardService:
         self.is_overdue = False
         """Whether the asking has lasted longer than `PATIENCE_S`."""
         self._mesh: Mesh | None = None
-        self._peers_answer = must_ask
-        self._greeted: set[str] = set()
-        """Peers that are known to have a guard, and were asked on their current connection."""
         self._phase, self._copies = self.guard.phase, list[str]()
         self._written = self._synced = self._witness.version
         self._started_s = time.monotonic()
@@ -89,7 +84,7 @@ class GuardService:
     def start(self, mesh: Mesh) -> None:
         """Use a mesh that is about to start; its owner passes `GUARD_CHANNEL` to `receive`."""
         self._mesh, self._started_s = mesh, time.monotonic()
-        mesh.connected, mesh.introduced = self._on_connected, self._greet
+        mesh.connected = self._on_connected
         if self._phase is Phase.SILENT:
             _log.error("validator is silent", reason=self.report().silence)
         for evidence in self.report().evidence:
@@ -129,7 +124,6 @@ class GuardService:
 
     def receive(self, peer: str, data: bytes) -> None:
         """Handle a message of a peer's guard."""
-        self._greet(peer, ANSWERS_SINCE)
         self.guard.on_message(peer, data, _now_ms())
         copies = self.guard.list_copies(_now_ms())
         for name in set(copies) - set(self._copies):
@@ -161,9 +155,7 @@ class GuardService:
         if self._mesh is None:
             return
         for peer, data in guard.take_messages():
-            # Earlier releases warn of an unknown channel, or close the connection.
-            if self._peers_answer or peer in self._greeted:
-                self._mesh.send(peer, GUARD_CHANNEL, data)
+            self._mesh.send(peer, GUARD_CHANNEL, data)
         if guard.phase is not self._phase:
             self._phase = guard.phase
             if self._phase is Phase.CLEARED:
@@ -182,18 +174,8 @@ class GuardService:
         self._evidence = evidence
 
     def _on_connected(self, peer: str) -> None:
-        if self._peers_answer or peer in self._greeted:
-            self._greeted.discard(peer)
-            self._greet(peer, ANSWERS_SINCE)
-
-    def _greet(self, peer: str, rules: int) -> None:
-        """Ask a peer once it is known to have a guard, given the newest rules that it supports."""
-        if rules < ANSWERS_SINCE:
-            self._greeted.discard(peer)
-        elif peer not in self._greeted:
-            self._greeted.add(peer)
-            self.guard.on_connected(peer, _now_ms())
-            self.flush()
+        self.guard.on_connected(peer, _now_ms())
+        self.flush()
 
     def _tick(self) -> None:
         self._timer = None

@@ -85,8 +85,6 @@ class Mesh:
         """Called with each peer that reports that this validator was removed."""
         self.connected: Callable[[str], None] = lambda _peer: None
         """Called with the peer of each new outbound connection."""
-        self.introduced: Callable[[str, int], None] = lambda _peer, _rules: None
-        """Called after each status, with the peer and the newest rules that it can execute."""
         self._own = own
         self._limits = limits or Limits()
         invariant(self._limits.frame_bytes_max <= FRAME_BYTES_MOST, "frame limit above 16 MiB")
@@ -351,7 +349,6 @@ class Mesh:
         self.counts.bytes_in += HEAD_BYTES + len(data)
         if channel == STATUS_CHANNEL and self.statuses is not None:
             self.statuses.receive(peer, data)
-            self.introduced(peer, self.statuses.peers[peer].status.rules)
         else:
             self._received(peer, channel, data)
 

@@ -51,8 +51,8 @@ class Status(msgspec.Struct, frozen=True):
     """Its wall clock minus its monotonic clock, which changes when the clock is set."""
     office_key: Annotated[str, msgspec.Meta(max_length=64)] = ""
     """The office's public key on its ledger, in hexadecimal; empty if it reports none."""
-    wants_reply: bool | None = None
-    """Whether it requests the recipient's status; None from a release that never replies."""
+    wants_reply: bool = False
+    """Whether it requests the recipient's status."""
     ending: bytes = b""
     """See `StatusExchange.ending`; only in the response to a probe from another chain."""
 
@@ -94,12 +94,7 @@ def _estimate_delay_s(received: ReceivedStatus, previous: ReceivedStatus) -> flo
 class StatusExchange:
     """Sends this validator's status reports and stores its peers', on the mesh's event loop."""
 
-    def __init__(self, read_height: Callable[[], int], *, is_pushed: bool = True) -> None:
-        """Start without any peer's status.
-
-        Args:
-            is_pushed: if False, the status is sent only in response to a probe.
-        """
+    def __init__(self, read_height: Callable[[], int]) -> None:
         self.peers: dict[str, ReceivedStatus] = {}
         """The latest status by peer. It is replaced whole, because other threads read it."""
         self.is_silent = False
@@ -110,7 +105,7 @@ class StatusExchange:
         """The last blocks of the predecessor chain, for a peer that still waits for them."""
         self.on_news: Callable[[], None] = lambda: None
         """Called when a connection opens or closes, and when a peer reports a greater height."""
-        self._read_height, self._is_pushed = read_height, is_pushed
+        self._read_height = read_height
         self._send: Callable[[str, int, bytes], object] = lambda _peer, _channel, _data: None
         self._connected: set[str] = set()
         self._requested_s: dict[str, float] = {}
@@ -122,9 +117,8 @@ class StatusExchange:
 
     def start(self, send: Callable[[str, int, bytes], object]) -> None:
         """Start the periodic broadcast."""
-        if self._is_pushed:
-            self._send, self._loop = send, asyncio.get_running_loop()
-            self._broadcast()
+        self._send, self._loop = send, asyncio.get_running_loop()
+        self._broadcast()
 
     def stop(self) -> None:
         """End the periodic broadcast."""
@@ -205,10 +199,8 @@ class StatusExchange:
     def _request(self) -> None:
         now_s = time.monotonic()
         for peer in sorted((self._connected & self.peers.keys()) - self._requested_s.keys()):
-            received = self.peers[peer]
             # However many programs poll this validator, a peer is asked only now and then.
-            is_recent = now_s - received.monotonic_s < REPLY_S / 2
-            if received.status.wants_reply is not None and not is_recent:
+            if now_s - self.peers[peer].monotonic_s >= REPLY_S / 2:
                 self._requested_s = self._requested_s | {peer: now_s}
                 self._send(peer, STATUS_CHANNEL, self.encode(wants_reply=True))
 

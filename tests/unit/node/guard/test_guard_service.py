@@ -34,15 +34,15 @@ class Node(FixedValidators):
         self.sent.append((peer, type(decode_message(data))))
 
 
-def test_a_peer_of_an_earlier_release_gets_no_message(tmp_path: Path) -> None:
+def test_each_new_connection_is_asked_also_under_old_rules(tmp_path: Path) -> None:
     async def work() -> None:
         node = Node(tmp_path)
-        for peer, rules in (("b", 6), ("c", 7), ("c", 7)):
-            node.mesh.introduced(peer, rules)
-        for peer in "bcd":
+        node.sent.clear()  # The mesh drops what is sent before it has connections.
+        for peer in "bcc":
             node.mesh.connected(peer)
+        assert node.sent == [("b", Ask), ("c", Ask), ("c", Ask)]
         node.service.receive("c", encode_message(Accuse(vote("d", 3), vote("d", 3, BLUE))))
-        assert node.sent == [("c", Ask), ("c", Ask), ("c", Accuse)]
+        assert {("b", Accuse), ("c", Accuse)} <= set(node.sent)
         node.service.close()
 
     asyncio.run(work())
@@ -58,7 +58,8 @@ def test_evidence_survives_a_restart_and_is_reported_until_the_key_changes(tmp_p
         node.service.close()
         node = Node(tmp_path)
         assert [evidence.validator for evidence in node.service.report().evidence] == ["d"]
-        node.mesh.introduced("c", 7)
+        node.sent.clear()
+        node.mesh.connected("c")
         assert ("c", Accuse) in node.sent, "a peer that was down gets it later"
         node.keys["d"] = b"rotated"
         assert not node.service.report().evidence

@@ -116,8 +116,6 @@ def test_a_peer_that_ignores_a_request_for_its_status_is_unresponsive(monkeypatc
         peer.start(lambda _name, _channel, data: own.receive("b", data))
         own.on_connected("b")
         peer.on_connected("a")
-        own.on_connected("older")  # A release that never replies must not count as frozen.
-        own.receive("older", b'{"wall_ms": 0, "height": 7, "software": "0.3.2", "rules": 7}')
         for now.s in (10.0, 12.0, 14.0):
             own.request_statuses()
             await turn()
