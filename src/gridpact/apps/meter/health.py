@@ -7,7 +7,8 @@ from datetime import datetime, tzinfo
 from typing import Literal
 
 from gridpact.apps.meter.store import TOO_LATE, MeterStore
-from gridpact.core.units import SECONDS_PER_DAY, WH_PER_KWH
+from gridpact.core.model import Quality
+from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY, WH_PER_KWH
 
 Log = Callable[[str], None]
 """Callback that prints a line for the user."""
@@ -59,12 +60,19 @@ def describe_status(
         yield f"Total {direction}", f"{total_wh / WH_PER_KWH:,.3f} kWh"
     if has_market:
         yield "Pending", f"{store.count_waiting()} readings"
+    since_s = last_s - _WARNING_DAYS * SECONDS_PER_DAY
+    slots = [slot.energy for slot in store.since(since_s)]
+    if starts_s := [slot.start_s for slot in slots if slot.quality is not Quality.MEASURED]:
+        share = f"{len(starts_s)} of {len(slots)} slots of the last {_WARNING_DAYS} days"
+        yield "Estimated", f"{share}, most recently {format_time(starts_s[-1])}"
+    for since_ms, until_ms, reason in store.list_doubts():
+        end = format_time(until_ms // MS_PER_S) if until_ms else "the meter counts on"
+        yield "In doubt", f"From {format_time(since_ms // MS_PER_S)} until {end}. {reason}"
     for problem in store.get_problems():
         yield "Problem" if is_running else "Last problem", problem
     for warning in (store.get_register_warning(), store.get_resolution_warning()):
         if warning:
             yield "Warning", warning
-    since_s = last_s - _WARNING_DAYS * SECONDS_PER_DAY
     if late := store.count_outcomes(TOO_LATE, since_s):
         text = (
             f"{late} readings of the last {_WARNING_DAYS} days arrived after their day was final. "

@@ -14,19 +14,12 @@ from typing import NamedTuple
 
 import msgspec
 
+from gridpact.apps.meter.doubts import Doubt, describe_fault, describe_resolution, find_doubts
 from gridpact.apps.meter.prices import SlotPrice
-from gridpact.apps.meter.registers import (
-    MILLIWH_PER_WH,
-    Boundary,
-    Limits,
-    RegisterState,
-    Sample,
-    backdate,
-    redistribute,
-    rewind,
-)
+from gridpact.apps.meter.registers import MILLIWH_PER_WH, Boundary, Limits, retire, rewind, withdraw
+from gridpact.apps.meter.saved_states import load_states
 from gridpact.apps.meter.slots import Register, compute_slot_energy
-from gridpact.apps.meter.tracking import describe_fault, describe_resolution, track_message
+from gridpact.apps.meter.tracking import track_message
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Quality
 from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
@@ -58,28 +51,22 @@ CREATE TABLE slots (
 CREATE INDEX waiting ON slots (start_s) WHERE outcome IS NULL;
 CREATE TABLE remarks (number INTEGER PRIMARY KEY, at_s INTEGER, text TEXT);
 """
-
-
-_PRICES = """
+_LATER_TABLES = """
 CREATE TABLE IF NOT EXISTS prices (
   start_s INTEGER PRIMARY KEY, retail INTEGER, feed_in INTEGER, network_fee INTEGER,
   shared_price INTEGER, need_wh INTEGER, surplus_wh INTEGER, shared_wh INTEGER
 );
-"""
-_ORDERS = """
 CREATE TABLE IF NOT EXISTS orders (
   start_s INTEGER PRIMARY KEY, side INTEGER, price_micro_per_kwh INTEGER, energy_wh INTEGER,
   nonce INTEGER, outcome TEXT
 );
-"""
-_TRACKING = """
-CREATE TABLE IF NOT EXISTS tracking (
+CREATE TABLE IF NOT EXISTS counting (
   direction TEXT, name TEXT, state BLOB, PRIMARY KEY (direction, name)
 ) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS problems (component TEXT PRIMARY KEY, text TEXT);
+CREATE TABLE IF NOT EXISTS published_name (id INTEGER PRIMARY KEY, name TEXT);
+CREATE TABLE IF NOT EXISTS source (id INTEGER PRIMARY KEY, fingerprint TEXT);
 """
-_PROBLEMS = "CREATE TABLE IF NOT EXISTS problems (component TEXT PRIMARY KEY, text TEXT)"
-_NAME = "CREATE TABLE IF NOT EXISTS published_name (id INTEGER PRIMARY KEY, name TEXT)"
-_SOURCE = "CREATE TABLE IF NOT EXISTS source (id INTEGER PRIMARY KEY, fingerprint TEXT)"
 _SOURCE_CHANGED = (
     "the settings name another source, so counting starts afresh from its first reading; "
     "the energy since the previous source's last reading is missing"
@@ -137,7 +124,7 @@ class MeterStore:
         except sqlite3.DatabaseError as error:
             text = f"cannot be opened: {error}. Check the disk, or name another file as `keep`."
             raise StoreError(f"{path}: {text}") from error
-        self._states = self._load_states()
+        self._states = load_states(self._database, limits.length_s)
         self._written_ms: dict[Register, int] = {}
         self._reported: set[Register] = set()
         """The registers read since the file was opened, which all belong to one source."""
@@ -159,43 +146,7 @@ class MeterStore:
                 "Update gridpact."
             )
             raise InputError([Problem(str(self.path), text)])
-        execute(_PRICES)
-        execute(_ORDERS)
-        execute(_PROBLEMS)
-        execute(_NAME)
-        execute(_TRACKING)
-        execute(_SOURCE)
-
-    def _load_states(self) -> dict[Register, RegisterState]:
-        execute = self._database.execute
-        rows = execute("SELECT * FROM registers LEFT JOIN tracking USING (direction, name)")
-        states, migrated = {}, []
-        for direction, name, at_ms, shown, total, lost, encoded in rows.fetchall():
-            register = Register(Direction(direction), name)
-            state = msgspec.json.decode(encoded, type=RegisterState) if encoded else None
-            # Earlier versions write only `registers`. Their boundaries show a standstill's start.
-            if state is None or state.last != (at_ms, shown):
-                (still_s,) = execute(
-                    "SELECT min(at_s) FROM edges "
-                    "WHERE direction = ? AND name = ? AND total_milliwh = ?",
-                    (direction, name, total),
-                ).fetchone()
-                moved_ms = (
-                    at_ms if still_s is None else (still_s - self._limits.length_s) * MS_PER_S
-                )
-                state = RegisterState(Sample(at_ms, shown), total, bool(lost), moved_ms=moved_ms)
-                migrated.append(register)
-            states[register] = state
-        for register in migrated:
-            alive_ms = max(state.moved_ms for state in states.values())
-            states[register] = states[register]._replace(alive_ms=alive_ms)
-        # Before version 0.7, a register was not retired when another one took its place.
-        starts = execute("SELECT direction, min(at_s) FROM edges GROUP BY direction, name")
-        for direction, start_s in starts.fetchall():
-            for register, state in states.items():
-                if register.direction == direction and state.seen_ms < start_s * MS_PER_S:
-                    states[register] = backdate(state, 0)
-        return states
+        self._database.executescript(_LATER_TABLES)
 
     def flush(self) -> None:
         """Write the register states; only the process that takes readings may call this."""
@@ -223,11 +174,11 @@ class MeterStore:
         retired = {register: self._states[register] for register in registers}
         for register, state in retired.items():
             # Its device may have been frozen, and no catch-up will correct those slots now.
-            update = redistribute(state, state.alive_ms, state.last, self._limits)
+            update = withdraw(state, state.alive_ms, state.last.at_ms, self._limits)
             boundaries += [(register, boundary) for boundary in update.boundaries]
         slots = self._write(boundaries, ()) if boundaries else []
         for register, state in retired.items():
-            self._states[register] = backdate(state, 0)
+            self._states[register] = retire(state)
         return slots
 
     def close(self) -> None:
@@ -250,19 +201,14 @@ class MeterStore:
         self._reported.update(readings)
         boundaries: list[tuple[Register, Boundary]] = []
         remarks = [(at_ms // MS_PER_S, _SOURCE_CHANGED)] if is_new_source else []
-        is_urgent = False
         for register, update in track_message(self._states, at_ms, readings, self._limits).items():
-            # No later reading includes the value from which a register counts after a break.
-            if before := self._states.get(register):
-                is_urgent |= before.saved_milliwh != update.state.saved_milliwh
-                is_urgent |= before.candidate is None and update.state.candidate is not None
             self._states[register] = update.state
             boundaries += [(register, boundary) for boundary in update.boundaries]
             if update.warning:
                 remarks.append((at_ms // MS_PER_S, f"{register.name}: {update.warning}"))
         # With one MQTT topic for each register, the first topic's write lacks the others' values.
         ages_ms = (abs(at_ms - self._written_ms.get(register, 0)) for register in readings)
-        if is_urgent or boundaries or remarks or max(ages_ms, default=0) >= WRITE_INTERVAL_MS:
+        if boundaries or remarks or max(ages_ms, default=0) >= WRITE_INTERVAL_MS:
             self._written_ms = {name: state.seen_ms for name, state in self._states.items()}
             slots += self._write(boundaries, remarks)
         return slots
@@ -283,7 +229,11 @@ class MeterStore:
 
     def get_resolution_warning(self) -> str:
         """Return a warning if the meter counts too coarsely for slots, or an empty string."""
-        return describe_resolution(self._states)
+        return describe_resolution(self._states, self._limits)
+
+    def list_doubts(self) -> list[Doubt]:
+        """Return the times that are still in doubt."""
+        return list(find_doubts(self._states))
 
     def get_fault(self) -> str:
         """Return why the latest messages are no news of the meter, or an empty string."""
@@ -297,18 +247,16 @@ class MeterStore:
             now_ms: the same moment according to the clock after the jump.
         """
         last_s = min(before_ms, now_ms) // MS_PER_S
-        query = "SELECT {} FROM edges WHERE direction = ? AND name = ? AND at_s <= ?".format
-        columns = "max(at_s), total_milliwh, estimated, lost"
+        query = (
+            "SELECT max(at_s) * 1000, total_milliwh FROM edges "
+            "WHERE direction = ? AND name = ? AND at_s <= ?"
+        )
         for register, state in self._states.items():
-            if state.is_retired:
-                continue
-            row = self._database.execute(query(columns), (*register, last_s)).fetchone()
-            if row[0] is not None:
-                self._states[register] = rewind(
-                    state, Boundary(row[0], row[1], bool(row[2]), False)
-                )
-            else:
-                self._states[register] = backdate(state, min(now_ms, state.last.at_ms))
+            at_ms, total_milliwh = self._database.execute(query, (*register, last_s)).fetchone()
+            if at_ms is None or state.is_retired:
+                at_ms = min(now_ms, state.last.at_ms)
+                total_milliwh = state.total_milliwh
+            self._states[register] = rewind(state, at_ms, total_milliwh, now_ms - before_ms)
         seconds = abs(now_ms - before_ms) // MS_PER_S
         direction = "ahead" if now_ms > before_ms else "back"
         with self._database:
@@ -426,10 +374,7 @@ class MeterStore:
         return str(self._database.execute("SELECT name FROM published_name").fetchone()[0])
 
     def totals(self) -> dict[Direction, float]:
-        """Return the cumulative energy per direction in Wh.
-
-        It decreases only if what looked like a new meter turns out to be false.
-        """
+        """Return the cumulative energy per direction in Wh."""
         sums: dict[Direction, float] = {}
         for register, state in self._states.items():
             total_wh = state.total_milliwh / MILLIWH_PER_WH
@@ -455,12 +400,12 @@ class MeterStore:
             database.executemany(
                 "INSERT OR REPLACE INTO registers VALUES (?, ?, ?, ?, ?, ?)",
                 [
-                    (*name, *state.last, state.total_milliwh, state.lost)
+                    (*name, *state.last, state.total_milliwh, False)
                     for name, state in self._states.items()
                 ],
             )
             database.executemany(
-                "INSERT OR REPLACE INTO tracking VALUES (?, ?, ?)",
+                "INSERT OR REPLACE INTO counting VALUES (?, ?, ?)",
                 [(*name, msgspec.json.encode(state)) for name, state in self._states.items()],
             )
             database.executemany(

@@ -36,7 +36,7 @@ def test_factor_of_one_keeps_the_registers_names():
     assert readings == {Register(Direction.IMPORT, "E_in"): 2_000_000}
 
 
-@pytest.mark.parametrize(("step_wh", "jitter_wh"), [(10, 0), (1000, 0), (1, 5)])
+@pytest.mark.parametrize(("step_wh", "jitter_wh"), [(10, 0), (50, 0), (1, 5)])
 def test_steps_and_jitter_behind_a_factor_leave_slots_measured(tmp_path, step_wh, jitter_wh):
     """A load of 3 kW is read for 28 hours through current transformers."""
     (tmp_path / "meter.toml").write_text('[source]\ntopic = "#"\nfactor = 40\n')

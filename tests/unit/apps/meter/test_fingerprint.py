@@ -80,7 +80,7 @@ def test_difference_between_two_sources_is_no_energy(run, other_kwh):
     run("a", range(21))
     run("b", range(25, 51), other_kwh)
     run("a", range(55, 70))
-    assert run("a", range(70, 76)) == ([300, 200, 300, 200, 300], 2)
+    assert run("a", range(70, 76)) == ([300, 180, 300, 180, 300], 2)
 
 
 def test_source_that_never_sent_a_reading_is_no_change(run):
@@ -94,4 +94,4 @@ def test_store_without_a_fingerprint_continues_and_notices_the_next_change(run, 
     with closing(sqlite3.connect(tmp_path / "meter.sqlite")) as database:
         database.execute("DROP TABLE source")
     assert run("a", range(40, 51)) == ([300] * 3, 0)
-    assert run("b", range(55, 61), 1003) == ([300, 300, 300, 200], 1)
+    assert run("b", range(55, 61), 1003) == ([300, 300, 300, 180], 1)

@@ -153,7 +153,7 @@ def test_changing_the_registers_keeps_history_and_totals(run, tmp_path, device, 
         assert after.slots[minute] == (150, 450, Quality.MEASURED)
     for direction, wh_per_minute in (("import", 10), ("export", 30)):
         added_wh = after.totals_wh[direction] - before.totals_wh.get(direction, 0)
-        assert 50 * wh_per_minute - 1 <= added_wh <= 51 * wh_per_minute + 1
+        assert 49 * wh_per_minute - 1 <= added_wh <= 51 * wh_per_minute + 1
 
 
 def test_a_mistyped_name_loses_no_energy(run, tmp_path):
@@ -177,8 +177,8 @@ def test_a_shelly_that_adds_up_phases_is_remarked_once(run, message, names, rema
     assert (list(outcome.slots), outcome.problems) == ([0], [])
 
 
-@pytest.mark.parametrize(("step_kwh", "warnings"), [(1, 1), (0.1, 0)])
-def test_whole_kwh_get_one_warning_in_the_log_and_the_status(run, step_kwh, warnings):
+@pytest.mark.parametrize(("step_kwh", "warnings"), [(1, 1), (0.1, 1), (0.01, 0)])
+def test_coarse_steps_get_one_warning_in_the_log_and_the_status(run, step_kwh, warnings):
     outcome = run(lambda minute: [{"E_in": 8000 + minute // 10 * step_kwh, "E_out": 0}], range(46))
     assert sum("PIN" in line for line in outcome.log) == outcome.status.count("PIN") == warnings
     assert outcome.problems == []

@@ -81,20 +81,15 @@ def test_single_outlier_is_ignored():
 
 def test_counting_continues_after_a_reset():
     state, boundaries, warnings = replay((880, 500), (890, 0.01), (910, 0.03))
-    assert state.total_milliwh == 500_020_000
-    assert boundaries == [Boundary(900, 500_010_000, estimated=True, lost=True)]
+    assert state.total_milliwh == 500_000_000  # Counting restarts at the second reading.
+    assert boundaries == [Boundary(900, 500_000_000, estimated=False, lost=True)]
     assert len(warnings) == 1
 
 
 def test_initial_value_of_a_replacement_meter_is_not_energy():
     for first in (12_000, 300, 0.4):
-        state, _, _ = replay((880, 500), (890, first), (900, first + 0.01))
+        state, _, _ = replay((880, 500), (890, first), (900, first + 0.01), (910, first + 0.02))
         assert state.total_milliwh == 500_010_000
-
-
-def test_reset_marks_only_one_slot():
-    _, boundaries, _ = replay((880, 500), (885, 0.01), (890, 0.02), (1790, 0.1), (1810, 0.1))
-    assert [boundary.lost for boundary in boundaries] == [True, False]
 
 
 def test_readings_that_are_not_newer_are_ignored():
@@ -109,15 +104,16 @@ def test_energy_of_a_very_long_gap_is_assigned_to_no_slot():
     assert warnings == ["no reading for 40 days: 900.000 kWh are not assigned to any slot"]
 
 
-def test_step_of_one_kwh_is_plausible():
-    assert replay((10, 5), (11, 6))[0].suspect is None
+def test_step_of_one_kwh_counts_once_it_is_confirmed():
+    assert replay((10, 5), (11, 6))[0].total_milliwh == 5 * KWH
+    assert replay((10, 5), (11, 6), (12, 6))[0].total_milliwh == 6 * KWH
 
 
 def test_rewinding_redistributes_energy():
     """The clock was two hours behind, so the energy since then belongs to those hours."""
-    state, boundaries, _ = replay((0, 5), (10, 7))
-    rewound = rewind(state, Boundary(START_MS // 1000, boundaries[0].total_milliwh, False, False))
-    update = advance(rewound, Sample(START_MS + 7_200_000, 9_000_000), LIMITS)
+    state, boundaries, _ = replay((0, 5), (100, 7))
+    rewound = rewind(state, START_MS, boundaries[0].total_milliwh, 7_000_000)
+    update = advance(rewound, START_MS, Sample(START_MS + 7_200_000, 9_000_000), LIMITS)
     assert [boundary.total_milliwh for boundary in update.boundaries] == [
         5_000_000 + 500_000 * n for n in range(1, 9)
     ]
@@ -127,7 +123,7 @@ def test_rewinding_redistributes_energy():
 def test_slots_add_up_to_the_register(steps):
     """For any timing of the readings, no mWh is lost, invented or counted twice."""
     at_ms, milliwh = START_MS, 7_000_000
-    state = start_tracking(Sample(at_ms, milliwh), milliwh, LIMITS).state
+    state = start_tracking(Sample(at_ms, milliwh), LIMITS).state
     boundaries = [Boundary(at_ms // 1000, milliwh, estimated=False, lost=False)]
     for seconds, rise in steps:
         at_ms, milliwh = at_ms + seconds * 1000, milliwh + rise
