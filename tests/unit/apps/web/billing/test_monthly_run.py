@@ -366,8 +366,14 @@ def test_the_command_previews_approves_and_refuses_a_second_run(own, server):
     command = ["community", "run", str(own), JUNE, "--json"]
     drafts = json.loads(CliRunner().invoke(app, [*command, "--dry-run"]).stdout)["drafts"]
     assert ([draft["number"] for draft in drafts], read_runs(own)) == (NUMBERS, {})
+    close = ["community", "close", str(own), JUNE, "--json", "--dry-run"]
+    closing = json.loads(CliRunner().invoke(app, close).stdout)["drafts"]
     result = CliRunner().invoke(app, command)
     output = json.loads(result.stdout)
     assert (result.exit_code, output["undone"], len(output["bank_files"])) == (0, [], 2)
+    issued = [invoice["total_cents"] for invoice in output["invoices"]]
+    assert min(issued) < 0 < max(issued)
+    for preview in (drafts, closing):
+        assert [draft["owed_cents"] for draft in preview] == issued
     assert CliRunner().invoke(app, command).exit_code != 0
     assert (list_invoiced_addresses(server), list_amounts(own)) == (MEMBERS, DEBITS)

@@ -71,7 +71,11 @@ def close(
     runner.report(plan.findings)
     if dry_run:
         drafts = [
-            {"number": item.number, "member": bill.member, "owed_cents": item.owed_cents}
+            {
+                "number": item.number,
+                "member": bill.member,
+                "owed_cents": item.sign * item.owed_cents,
+            }
             for bill in plan.preview
             for item in bill.documents
         ]

@@ -49,7 +49,11 @@ def run(
             runner.report(plan.findings)
             runner.check_strict(plan)
             drafts = [
-                {"number": item.number, "member": bill.member, "owed_cents": item.owed_cents}
+                {
+                    "number": item.number,
+                    "member": bill.member,
+                    "owed_cents": item.sign * item.owed_cents,
+                }
                 for bill in plan.preview.closing.preview
                 for item in bill.documents
             ]
