@@ -197,6 +197,18 @@ def test_an_invented_debt_is_rejected_or_named_as_unchecked(documents, check):
 
 
 @pytest.mark.parametrize("documents", ["sharing"], indirect=True)
+def test_json_names_what_the_text_leaves_unchecked(documents, tmp_path):
+    document, files = documents[0]
+    # An amount that is brought forward also raises the amount due above the total.
+    xml = write_xml(replace(document, account_cents=-1000))
+    (tmp_path / "x.pdf").write_bytes(page_with(drop_stored_form(files) | {XML: xml}))
+    words = "verify", tmp_path / "x.pdf", "--root", document.check_code
+    facts = call(*words, "--json").json
+    assert {"fees", "vat_rates", "due", "ledger", "page"} <= set(facts["unchecked"])
+    assert facts["text"] == call(*words).out.rstrip()
+
+
+@pytest.mark.parametrize("documents", ["sharing"], indirect=True)
 def test_json_says_that_a_pretended_replacement_is_incomplete(documents, tmp_path):
     document, files = documents[0]
     files = drop_stored_form(files)

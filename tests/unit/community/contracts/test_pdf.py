@@ -144,6 +144,7 @@ def test_a_contract_verifies_offline_without_the_sellers_other_contracts(office,
     assert "m2 ends the contract after 2027-03-15" in result.output
     facts = json.loads(verify(tmp_path, pdf, code, "--json").stdout)
     assert facts["contract"] == "m1.1"
+    assert facts["unchecked"] == ["names", "addresses", "other_changes", "page"]
     assert [step["party"] for step in facts["steps"]] == ["m1", "m2", "m1", "m2"]
     assert POINTS["Ben"].lower().encode() not in msgspec.msgpack.encode(prove(office, "m1.1"))
     assert verify(tmp_path, pdf, "0" * 32).exit_code == 1

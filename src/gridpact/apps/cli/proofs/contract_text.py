@@ -38,6 +38,7 @@ def print_verified_contract(data: bytes, code: str, *, as_json: bool) -> None:
             "trusted": "root",
             "height": verified.height,
             "currency": verified.currency,
+            "unchecked": ["names", "addresses", "other_changes", "page"],
         }
         print_json(facts | {"contract": contract, "steps": steps})
         return

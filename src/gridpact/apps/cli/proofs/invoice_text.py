@@ -119,18 +119,29 @@ def print_verified_invoice(
     is_partial = lacks_recipient or recipient.status == "changed" or not comparison.is_complete
     facts["complete"] = not is_partial
     limit = _UNCHECKED.format(due=data.due, currency=data.currency)
+    unchecked = ["fees", "vat_rates", "due"]
     if has_ledger and not is_partial:
         is_proved = recipient.status == "confirmed" and bool(parse_seller(entry.statement.key))
         values = describe_values(data, claim, confirmed, comparison, is_seller_proved=is_proved)
         facts |= {"confirmed": values.confirmed, "unconfirmed": values.unconfirmed}
         trust += values.texts
         limit = _PAGE_UNCHECKED
+        unchecked = [*values.unconfirmed]
     if has_ledger:
         facts["document"] = Status.ISSUED
     texts = [f"proof {'incomplete' if is_partial else 'ok'}: {heading}", *trust, *comparison.texts]
     if validators or has_partners or recipient.status != "unproved":
         texts += recipient.texts
     texts.append(limit)
+    doubts = {
+        "ledger": _SOME_LEDGER in trust,
+        "total": _NO_LEDGER in trust,
+        "account": _NO_LEDGER in trust,
+        "recipient": recipient.status != "confirmed",
+        "page": True,
+    }
+    facts["unchecked"] = [*unchecked, *(name for name, applies in doubts.items() if applies)]
+    facts["text"] = "\n".join(texts)
     # A forger can call any document a replacement, but a code cannot tell it from an honest one.
     is_unconfirmed = is_partial and validators is not None
     if as_json:

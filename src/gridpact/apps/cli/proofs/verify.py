@@ -17,15 +17,6 @@ if TYPE_CHECKING:
     from gridpact.ledger.kernel.blocks import Record
 
 LARGEST_PROOF_BYTES = 2**26
-
-
-def _make_root_optional(context: typer.Context, source: object) -> object:
-    """Make `--root` optional if another source of trust is given."""
-    if source is not None:
-        context.default_map = {**(context.default_map or {}), "root": ""}
-    return source
-
-
 DECISION = b'"gridpact-decision"'
 """Marker at the start of files written by `ledger prove --decision`."""
 ANCHORED = b'"gridpact-anchored"'
@@ -59,12 +50,10 @@ def verify(
             "check code, which shows only that it follows from some ledger with that code. Omit "
             "it with --parent or --validators."
         ),
-    ],
+    ] = "",
     validators: Annotated[
         Path | None,
         typer.Option(
-            is_eager=True,
-            callback=_make_root_optional,
             help="For an invoice, a credit note or a proof from `ledger prove --decision`: a "
             "folder with a validator's `node.json` and `genesis.json`, from a partner that you "
             "trust. On pbft, a `genesis.json` with seats is enough. If the folder holds the "
@@ -74,8 +63,6 @@ def verify(
     parent: Annotated[
         str | None,
         typer.Option(
-            is_eager=True,
-            callback=_make_root_optional,
             help="Address of a validator of the community's parent chain, or its folder. The "
             "proof's block must be anchored there. Only the ledger's id is sent.",
         ),
@@ -101,7 +88,8 @@ def verify(
     from gridpact.ledger.kernel.proofs import ProofError
 
     if [bool(root), bool(parent), validators is not None].count(True) != 1:
-        raise InputError([Problem("verify", "give either --root, --parent or --validators")])
+        text = "give either --root (a block hash or a PDF's check code), --parent or --validators"
+        raise InputError([Problem("verify", text)])
     if community and not parent:
         raise InputError([Problem("--community", "is a name on a parent chain; add --parent")])
     data = file_bytes(proof, LARGEST_PROOF_BYTES)

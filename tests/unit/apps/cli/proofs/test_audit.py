@@ -110,7 +110,8 @@ def test_the_last_bill_is_proved_and_its_day_named(finished_run: Run, tmp_path: 
 def test_a_missing_option_is_explained(tmp_path: Path) -> None:
     done = call("verify", tmp_path / "a.proof")
     assert done.code == 2
-    assert "Missing option '--root'. Block hash (64 hexadecimal" in done.err
+    assert "give either --root (a block hash or a PDF's check code), --parent" in done.err
+    assert call("verify", "--help").out.count("[required]") == 1  # only the proof
 
 
 def test_audit_of_a_folder_without_ledger_is_bad_input(tmp_path: Path) -> None:
