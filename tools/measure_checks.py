@@ -26,13 +26,15 @@ from gridpact.community.readings.amounts import (
     CONSUMPTION,
     FEED_IN,
     HISTORY_DAYS,
+    REFERENCE_DAYS,
     compare_amounts,
     sum_intervals,
 )
+from gridpact.community.readings.day_parts import compare_part
 from gridpact.community.readings.shapes import check_shapes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Collection, Iterable, Iterator
 
     from gridpact.community.readings.amounts import DayTotals
     from gridpact.core.quantize import IntArray
@@ -95,6 +97,8 @@ DELIVERIES = {
     "its last 10": (MONTH, MONTH - 10, 0),
 }
 """The days in a file, the number of true ones before the fault, and the days that are stored."""
+PARTS = [(0, 6), (6, 24), (0, 12), (12, 24), (0, 18), (18, 24)]
+"""The first and the end hour of the parts of a day that a file may have."""
 
 
 def _add_up(wh: IntArray) -> IntArray:
@@ -178,6 +182,38 @@ def plant_faults(
                 yield label, bool(ask([community.members[name]], faulty, stored))
 
 
+def check_parts(
+    community: Community, change: Callable[[Meter], Meter], hours: tuple[int, int]
+) -> Iterator[bool]:
+    """Change some hours of every tenth day of each meter; yield whether that part is asked."""
+    for meter in community.meters.values():
+        for number in range(REFERENCE_DAYS, community.days, 10):
+            active = {side: wh[number : number + 1] for side, wh in meter.items()}
+            try:
+                changed = change({side: wh for side, wh in active.items() if wh.sum() >= 1000})
+            except KeyError:
+                continue
+            for side, (wh,) in changed.items():
+                hour = np.arange(len(wh)) * 24 // len(wh)
+                is_included = (hours[0] <= hour) & (hour < hours[1])
+                earlier = range(number - REFERENCE_DAYS, number)
+                usual = {FIRST + timedelta(day): meter[side][day].tolist() for day in earlier}
+                day = FIRST + timedelta(number)
+                yield bool(compare_part(wh.tolist(), is_included, usual, day, side))
+
+
+def print_parts(communities: Collection[Community]) -> None:
+    """Print how often a file's part of a day raises a question."""
+    factors = {label: fault for label, fault in FAULTS.items() if " x " in label}
+    print(" " * 26, *(f"{f'{first} to {end} h':>11}" for first, end in PARTS))
+    for label, change in ({"true readings": lambda meter: meter} | factors | CHANGES).items():
+        results = (
+            [asked for item in communities for asked in check_parts(item, change, hours)]
+            for hours in PARTS
+        )
+        print(f"{label:26}", *(f"{sum(asked) / max(len(asked), 1):11.1%}" for asked in results))
+
+
 def build_homes(loads: list[IntArray], plants: list[IntArray]) -> Community:
     """Meter each load and each plant by itself, and each pair as a household with a plant."""
     meters: dict[str, Meter] = {f"load{n}": {CONSUMPTION: wh} for n, wh in enumerate(loads)}
@@ -232,6 +268,7 @@ def main(paths: list[str]) -> None:
     for label in FAULTS | CHANGES:
         shares = (r[label, True] / max(r[label, True] + r[label, False], 1) for r in results)
         print(f"{label:26}", *(f"{share:17.1%}" for share in shares))
+    print_parts(communities.values())
 
 
 if __name__ == "__main__":

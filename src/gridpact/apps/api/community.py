@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import date
 from functools import cached_property
@@ -32,10 +33,11 @@ from gridpact.community.views.questions import list_questions
 from gridpact.community.views.summary.service import MoneyView
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.node.signer.keyfile import SigningKey, unlock, unlock_with
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from gridpact.community.findings import Finding
     from gridpact.community.member_types import Person
@@ -86,7 +88,8 @@ class Community:
         """
         check_types(action=(action, Action))
         office = self._open(action)
-        return action.plan(office, clock.today(office))
+        with _advise_settings():
+            return action.plan(office, clock.today(office))
 
     def apply(
         self,
@@ -122,7 +125,8 @@ class Community:
                 read_mail_password=lambda: self._mail_password,
                 accepted=accept,
             )
-            current = execution.make_plan(action, session, plan.digest if plan else "")
+            with _advise_settings():
+                current = execution.make_plan(action, session, plan.digest if plan else "")
             if strict:
                 execution.require_no_warnings(current, session, "strict")
             execution.require_released(action, self.folder, current.findings)
@@ -213,3 +217,15 @@ class Community:
         if self._passphrase is None:
             return unlock_with(self.folder / KEY)
         return unlock(self.folder / KEY, self._passphrase.encode())
+
+
+@contextmanager
+def _advise_settings() -> Iterator[None]:
+    """Restate a question about a file's format for Python, which has no `--set`."""
+    try:
+        yield
+    except AmbiguousFormatError as question:
+        # Format detection loads polars, which most actions do not need.
+        from gridpact.energy.metering.detection.proposal import advise_settings
+
+        raise advise_settings(question) from None

@@ -9,7 +9,7 @@ from decimal import Decimal
 from functools import lru_cache
 from heapq import nlargest
 from statistics import median_low, quantiles
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import numpy as np
 
@@ -29,6 +29,8 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
     from gridpact.ledger.days.types import MarkedEnergy, PointEnergy
+
+Value = TypeVar("Value")
 
 CONSUMPTION, FEED_IN = DIRECTIONS = (0, 1)
 REFERENCE_DAYS, REFERENCE_DAYS_MIN = 28, 7
@@ -130,16 +132,20 @@ def sum_updates(office: Office, updates: Mapping[tuple[str, date], MarkedEnergy]
     return _use_plain_ids(office, totals)
 
 
-def sum_ledger(office: Office, near: DayTotals | None = None) -> DayTotals:
+def sum_ledger(
+    office: Office, near: DayTotals | None = None, incomplete: Collection[date] = ()
+) -> DayTotals:
     """Return the daily totals of the readings in the ledger's state.
 
     Args:
         near: new readings. Only their days and the `HISTORY_DAYS` nearest to their first are read.
+        incomplete: days of which only a part is new. They count if there is no whole one.
     """
     days: Collection[date] = office.entries.list_days("energy")
     if near is not None:
         new = {day for by_day in near.values() for day in by_day}
-        nearest = find_nearest(days, min(new), HISTORY_DAYS) if new else []
+        first = min(new or incomplete, default=None)
+        nearest = find_nearest(days, first, HISTORY_DAYS) if first else []
         days = sorted(new.intersection(days).union(nearest))
     totals: DayTotals = defaultdict(dict)
     for day in days:
@@ -254,8 +260,8 @@ def compare_meters(
 
 
 def select_series(
-    member: Member, totals: DayTotals
-) -> Iterator[tuple[str, int, dict[date, DayTotal]]]:
+    member: Member, totals: Mapping[tuple[str, int], Mapping[date, Value]]
+) -> Iterator[tuple[str, int, dict[date, Value]]]:
     """Yield each metering point and direction of a member, with the days on which it is theirs."""
     for holding in member.holdings:
         for direction, applies in enumerate((holding.takes, holding.gives)):

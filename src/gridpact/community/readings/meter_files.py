@@ -195,6 +195,7 @@ def _assign_series(
     wh = np.zeros((4, len(points), len(data.starts_s)), dtype=np.int64)
     sources: dict[tuple[int, int], tuple[str, NDArray[np.uint8]]] = {}
     ends: dict[tuple[int, int], list[RegisterEnds | None]] = defaultdict(list)
+    seams_s: dict[str, set[int]] = defaultdict(set)
     warnings: list[Message] = []
     miscounts: list[Message] = []
     hours = local_hours(data.starts_s, zone)
@@ -216,6 +217,7 @@ def _assign_series(
         sources[place] = series.origin, flags
         wh[place] += series.energy_wh
         ends[place].append(series.ends)
+        seams_s[holding.point] |= series.seams_s
     point_flags = np.zeros(wh.shape[1:], dtype=np.uint8)
     for (_, row), (_, flags) in sources.items():
         np.maximum(point_flags[row], flags, out=point_flags[row])
@@ -226,7 +228,11 @@ def _assign_series(
         for point, row in rows.items()
         for pair in combine_directions(point, ends[TAKEN, row], ends[FED_IN, row])
     ]
-    return replace(readings, register_ends=register_ends), warnings, miscounts
+    return (
+        replace(readings, register_ends=register_ends, seams_s=dict(seams_s)),
+        warnings,
+        miscounts,
+    )
 
 
 def _check_assumed_consumption(series: MeterSeries, hours: IntArray) -> Iterator[Message]:

@@ -19,7 +19,7 @@ from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, WITH_SHARES, SharingRules, rule_problems
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Mapping, Sequence
     from datetime import tzinfo
 
     from numpy.typing import NDArray
@@ -96,6 +96,8 @@ class Readings:
 
     There is one pair for all files, or one for each if they overlap and have different gaps.
     """
+    seams_s: Mapping[str, Collection[int]] = field(default_factory=dict)
+    """The times at which a file of a metering point begins or ends, in Unix seconds."""
     unread: NDArray[np.bool_] = field(init=False)
     """Shape (P, T): whether the files have no value, so that the energy is zero or filled in."""
 

@@ -24,7 +24,7 @@ from gridpact.community.readings.amounts import (
     find_nearest,
     select_series,
 )
-from gridpact.core.text.translation import DayRange, Message
+from gridpact.core.text.translation import DayRange, Message, join_messages
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -34,6 +34,8 @@ if TYPE_CHECKING:
     from gridpact.community.readings.amounts import DayTotal, DayTotals
 
     Days = Mapping[date, DayTotal]
+    Factors = dict[tuple[str, int], dict[date, float]]
+    """Energies as multiples of the usual ones, by `point_id`, direction and day."""
 
 NIGHT_WH_MIN, NIGHT_SHARE_MIN = 200, 0.03
 """Energy and share of the day above which a meter is active at night. Twilight stays below."""
@@ -58,6 +60,8 @@ WEEK_DAYS, BASELESS_FACTOR = 7, 5
 must be `BASELESS_FACTOR` times off."""
 DIM_WEEK_FACTOR = 3.5
 """Any plant is weak if a week's highest peak is so many times below the median day's."""
+POWER_FACTOR, POWER_TOLERANCE = 4, 1.6
+"""A quarter-hour's kW are four times its kWh. A factor fits that within the variation of days."""
 SILENT_DAYS = 14
 REFRESH_DAYS = 7
 """Number of a long file's days that share one set of reference days."""
@@ -80,12 +84,18 @@ class _Norm(NamedTuple):
     resolution_wh: int
 
 
-def check_shapes(members: Sequence[Member], new: DayTotals, stored: DayTotals) -> list[Finding]:
+def check_shapes(
+    members: Sequence[Member], new: DayTotals, stored: DayTotals, parts: Factors | None = None
+) -> list[Finding]:
     """Return a finding per metering point, direction and kind of fault in the new readings.
 
     Missing feed-in is only a warning if snow or a household's own use can explain it.
+
+    Args:
+        parts: the days of which a part has a wrong factor.
     """
     meters, findings = _Meters(new, stored), []
+    parts = {series: dict(days) for series, days in (parts or {}).items()}
     for member in members:
         plants = [(point_id(held.point), FEED_IN) for held in member.holdings if held.gives]
         # In Austria, a household's consumption and its surplus have a metering point each.
@@ -95,6 +105,8 @@ def check_shapes(members: Sequence[Member], new: DayTotals, stored: DayTotals) -
             name = member.name if point == member.name else f"{member.name}, {point}"
             is_plant = not any(held.takes for held in member.holdings if held.point == point)
             faults = meters.find_faults(series, days, plants, has_own_use=has_own_use)
+            for day in faults.get("constant_factor", ()):
+                parts.get(series, {}).pop(day, None)
             for code, faulty in faults.items():
                 is_unexplained = is_plant and _is_weak_in_summer(faulty)
                 weak_level = Level.CONFIRM if is_unexplained else Level.WARNING
@@ -102,7 +114,26 @@ def check_shapes(members: Sequence[Member], new: DayTotals, stored: DayTotals) -
                 findings.append(Finding(code, level, _describe(code, name, direction, faulty)))
             if direction == FEED_IN:
                 findings += _check_silence(name, meters.join(series), days, is_plant=is_plant)
+        for point, direction, factors in select_series(member, parts):
+            name = member.name if point == member.name else f"{member.name}, {point}"
+            findings.append(_report_part(name, direction, factors))
     return findings
+
+
+def find_part_factor(part: DayTotal, known: Days, day: date, direction: int) -> float | None:
+    """Return the factor by which a part of a day is scaled, or None if it is plausible.
+
+    Args:
+        known: the same hours of the reference days.
+    """
+    norm = _find_norm(known, day, direction)
+    if direction == CONSUMPTION:
+        is_scaled = _is_scaled_day(part, norm)
+    else:
+        is_scaled = norm.solar_days >= REFERENCE_DAYS_MIN and part.peak_w > _compute_limit_w(norm)
+    if is_scaled or _has_scaled_resolution(part, norm):
+        return part.energy_wh / norm.energy_wh
+    return None
 
 
 def _is_weak_in_summer(factors: Mapping[date, float]) -> bool:
@@ -223,7 +254,7 @@ class _Meters:
                 return "night_feed_in"
         if norm.solar_days < REFERENCE_DAYS_MIN:
             return ""
-        limit_w = max(PLANT_FACTOR * norm.peak_w, norm.peak_w + PLANT_EXCESS_W)
+        limit_w = _compute_limit_w(norm)
         # Snow on the neighbours' roofs must not lower the limit.
         if total.peak_w > limit_w and total.peak_w > limit_w * self._estimate_weather(series, day):
             return "constant_factor"
@@ -299,6 +330,11 @@ def _needs_refresh(norm: _Norm, age_days: int, total: DayTotal) -> bool:
         return True
     # The days just before an unusual one may explain it, as in a heat wave.
     return total.energy_wh > norm.energy_wh * SCALE_FACTOR
+
+
+def _compute_limit_w(norm: _Norm) -> float:
+    """Return the highest plausible power of a solar plant."""
+    return max(PLANT_FACTOR * norm.peak_w, norm.peak_w + PLANT_EXCESS_W)
 
 
 def _is_off(ratio: float) -> bool:
@@ -390,9 +426,25 @@ def report_silence(name: str, first_day: date, last_day: date) -> Finding:
     return Finding("silent_plant", Level.WARNING, message)
 
 
+def _advise_unit(factor: float) -> Message | str:
+    """Return the remedy for a factor that fits a mix-up of power and energy, or else ""."""
+    if 1 / POWER_TOLERANCE <= factor / POWER_FACTOR <= POWER_TOLERANCE:
+        return Message(
+            "If the file has power in kW, import it by itself with --set unit=kw."
+        ).in_browser(Message("If the file has power in kW, upload it again with that unit."))
+    # A stored format applies its unit to every file with the same header.
+    if 1 / POWER_TOLERANCE <= factor * POWER_FACTOR <= POWER_TOLERANCE:
+        return Message(
+            "If the file has kWh that were read as kW, import it by itself with --set unit=kwh."
+        ).in_browser(
+            Message("If the file has kWh that were read as kW, upload it again with the unit kWh.")
+        )
+    return ""
+
+
 def _describe(code: str, name: str, direction: int, ratios: Mapping[date, float]) -> Message:
-    quantity = Message("feed-in") if direction == FEED_IN else Message("consumption")
-    factor = Decimal(f"{median(ratios.values()):.2g}") + 0
+    quantity = _name_quantity(direction)
+    factor = _round_median(ratios)
     fault = {
         "register_as_energy": Message(
             "The {quantity} never falls, like a meter's running total. Ask the sender for the "
@@ -418,6 +470,32 @@ def _describe(code: str, name: str, direction: int, ratios: Mapping[date, float]
             factor=factor,
         ),
     }[code]
+    if code in {"constant_factor", "weak_plant"}:
+        fault = join_messages(" ", fault, _advise_unit(float(factor)))
+    return _add_days(name, ratios, fault)
+
+
+def _report_part(name: str, direction: int, ratios: Mapping[date, float]) -> Finding:
+    factor = _round_median(ratios)
+    fault = Message(
+        "In a part of the day, the {quantity} is {factor} times the usual amount of these "
+        "hours. Check the unit of the file that has this part.",
+        quantity=_name_quantity(direction),
+        factor=factor,
+    )
+    advised = join_messages(" ", fault, _advise_unit(float(factor)))
+    return Finding("constant_factor", Level.CONFIRM, _add_days(name, ratios, advised))
+
+
+def _name_quantity(direction: int) -> Message:
+    return Message("feed-in") if direction == FEED_IN else Message("consumption")
+
+
+def _round_median(ratios: Mapping[date, float]) -> Decimal:
+    return Decimal(f"{median(ratios.values()):.2g}") + 0
+
+
+def _add_days(name: str, ratios: Mapping[date, float], fault: Message) -> Message:
     return Message(
         "{name}, on {first}: {fault}",
         "{name}, on {count} days from {first} on: {fault}",

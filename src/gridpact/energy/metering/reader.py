@@ -247,7 +247,15 @@ def _read_joined(
     read_slots = np.flatnonzero(~is_missing)
     if not len(read_slots) or is_missing[read_slots[0] : read_slots[-1]].any():
         return None
-    return data
+    if options.fill_whole_days:
+        return data
+    # An import checks each file's part of a day by itself.
+    try:
+        files = [file for table in tables for file in _place(table, choice, options, policy).files]
+    except InputError:  # A file of a few rows may not show its interval or its order of dates.
+        return data
+    seams_s = frozenset(time_s for file in files for time_s in (file.start_s, file.end_s))
+    return replace(data, series=[replace(series, seams_s=seams_s) for series in data.series])
 
 
 def _share_standard_time(

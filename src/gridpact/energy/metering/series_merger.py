@@ -163,7 +163,13 @@ class SeriesMerger:
             energy.flags,
             merge_ends([table.ends for table in tables]),
             matches_rises(energy, tables),
+            frozenset(time_s for table in tables for time_s in self._find_span_s(table)),
         )
+
+    def _find_span_s(self, energy: SlotEnergy) -> list[int]:
+        """Return the start of a table's first reading and the end of its last, if it has any."""
+        covered = np.flatnonzero(energy.covered_s) + energy.first
+        return self._edges_s[[covered[0], covered[-1] + 1]].tolist() if len(covered) else []
 
     def _merge(self, meter: str, parts: Sequence[Part]) -> SlotEnergy:
         energy, conflicts = merge_parts([p.energy for p in parts], self._lengths_s, self._repeats)

@@ -116,6 +116,8 @@ class MeterSeries:
     """The first and the last reading, if the series consists of registers that divide rises."""
     matches_rises: bool = True
     """False if overlapping files leave a register's gap with other energy than its rise."""
+    seams_s: frozenset[int] = frozenset()
+    """The times at which one of the series' tables begins or ends, in Unix seconds."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -55,7 +55,7 @@ def test_a_column_that_may_be_power_needs_its_unit_once(tmp_path, names):
     columns = dict(zip(names, ([4 * wh for wh in LOAD], SOLAR), strict=True))
     path = write(folder / "inbox", columns, has_unit=False)
     assert list_held(folder) == [Reason.FORMAT]
-    with pytest.raises(AmbiguousFormatError):
+    with pytest.raises(AmbiguousFormatError, match=r'settings=\{"unit": "kw"\}'):
         Community(folder).apply(ImportReadings([path]))
     Community(folder).apply(ImportReadings([path], settings={"unit": "kw"}))
     Community(folder).apply(ImportReadings([write(tmp_path, columns, [1], has_unit=False)]))
@@ -106,6 +106,51 @@ def test_a_slip_is_held_and_stops_a_script(tmp_path, columns, codes):
     path = write(folder / "inbox", columns, [7])
     assert list_held(folder) == [Reason.OUTLIER]
     apply_after_stop(folder, ImportReadings([path]), *codes)
+
+
+def cut(path, first, end):
+    """Write a file with some of another's quarter-hours."""
+    header, *rows = path.read_text("utf-8").splitlines()
+    part = path.with_stem(f"{path.stem}-from-{first}")
+    part.write_text("\n".join([header, *rows[first:end]]), "utf-8")
+    return part
+
+
+@pytest.fixture
+def week(tmp_path):
+    folder = copy_office(new_office, tmp_path, TABLE).folder
+    Community(folder).apply(ImportReadings([write(tmp_path, GROSS, range(7))]), strict=True)
+    return folder
+
+
+@pytest.mark.parametrize("factor", [0.1, 10.1])
+@pytest.mark.parametrize(("wrong", "true"), [((0, 48), (48, 96)), ((48, 96), (0, 48))])
+def test_a_factor_in_half_a_day_stops_its_import_in_any_order(week, tmp_path, factor, wrong, true):
+    scaled = {ADA: [round(factor * wh) for wh in LOAD]}
+    faulty = cut(write(tmp_path, scaled, [7]), *wrong)
+    sound = cut(write(tmp_path, {ADA: LOAD}, [7]), *true)
+    for files in ([faulty], [faulty, sound]):
+        before = read_state(week)
+        with pytest.raises(InputError, match="In a part of the day, the consumption is"):
+            Community(week).apply(ImportReadings(files))
+        assert read_state(week) == before
+    Community(week).apply(ImportReadings([sound]))
+    with pytest.raises(InputError, match="In a part of the day, the consumption is"):
+        Community(week).apply(ImportReadings([faulty]))
+
+
+def test_an_accepted_part_of_a_day_is_not_asked_again(week, tmp_path):
+    faulty = cut(write(tmp_path, {ADA: [4 * wh for wh in LOAD]}, [7]), 0, 48)
+    apply_after_stop(week, ImportReadings([faulty]), "constant_factor")
+    Community(week).apply(ImportReadings([faulty]))
+    Community(week).apply(ImportReadings([cut(write(tmp_path, {ADA: LOAD}, [7]), 48, 96)]))
+
+
+def test_an_evening_in_which_a_car_charges_is_no_factor(week, tmp_path):
+    path = write(tmp_path, {ADA: [*LOAD[:72], *(wh + 2750 for wh in LOAD[72:])]}, [7])
+    Community(week).apply(ImportReadings([cut(path, 72, 96)]))
+    Community(week).apply(ImportReadings([cut(path, 0, 72)]))
+    assert energy_of(Office.open(week), "m1", FIRST + timedelta(7))
 
 
 def test_a_thousandfold_meter_is_rejected_in_its_first_import(tmp_path):

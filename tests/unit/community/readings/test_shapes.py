@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import timedelta
 from itertools import accumulate
 
@@ -23,6 +24,7 @@ from gridpact.community.readings.amounts import (
 from gridpact.community.readings.inbox import Reason
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.core.errors import InputError
+from gridpact.core.text.translation import select_browser_variant
 
 LOAD = [200 + 130 * (hour * 5 % 7) * (hour > 6) for hour in range(24)]
 SOLAR = [max(0, 4000 - 700 * abs(hour - 13)) for hour in range(24)]
@@ -109,6 +111,14 @@ def test_a_day_of_kilowatts_shows_in_the_last_digits():
     history = [VARIED, scale(HOT_NIGHT, 3)] * 7 + [VARIED]
     assert ask(history, [scale(VARIED, 4)]) == {"constant_factor"}
     assert ask(history, [scale(VARIED, 4.1)]) == set()
+
+
+@pytest.mark.parametrize(("factor", "unit"), [(4, ["kw"]), (0.25, ["kwh"]), (10, []), (0.1, [])])
+def test_a_factor_between_power_and_energy_names_the_unit_to_set(factor, unit):
+    new = totals(CONSUMPTION, [scale(LOAD, factor)], 10)
+    [finding] = check_shapes(MEMBERS[CONSUMPTION], new, totals(CONSUMPTION, [LOAD] * 10))
+    assert re.findall(r"--set unit=(\w+)", str(finding.message)) == unit
+    assert "--set" not in str(select_browser_variant(finding.message))
 
 
 BEHIND_BATTERY = [0] * 7 + LOAD[7:]

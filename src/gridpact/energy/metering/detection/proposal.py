@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
@@ -101,15 +102,27 @@ def build_question(
 
 def describe_answer(interpretation: Interpretation) -> str:
     """Return an answer with its energy and its options."""
-    flags = " ".join(
-        f"--set {shlex.quote(f'{key}={value}')}" for key, value in interpretation.settings.items()
-    )
+    flags = _format_flags(interpretation.settings)
     if any(key.endswith("stated_zone") for key in interpretation.settings):
         return f"{interpretation.description}: {flags}"  # A zone does not change the totals.
     return (
         f"{interpretation.description} (import {interpretation.import_wh / 1000:,.1f} kWh, "
         f"export {interpretation.export_wh / 1000:,.1f} kWh): {flags}"
     )
+
+
+def _format_flags(settings: Mapping[str, str]) -> str:
+    return " ".join(f"--set {shlex.quote(f'{key}={value}')}" for key, value in settings.items())
+
+
+def advise_settings(question: AmbiguousFormatError) -> AmbiguousFormatError:
+    """Return the question with Python's argument `settings` in place of each answer's options."""
+    problem = question.problems[0]
+    text = problem.message + "\n"
+    for answer in question.interpretations:
+        argument = f"settings={json.dumps(dict(answer.settings), ensure_ascii=False)}"
+        text = text.replace(f": {_format_flags(answer.settings)}\n", f": {argument}\n")
+    return AmbiguousFormatError(Problem(problem.where, text.rstrip()), question.interpretations)
 
 
 def _estimate_totals(

@@ -39,6 +39,7 @@ from gridpact.community.readings.amounts import (
     sum_updates,
 )
 from gridpact.community.readings.backlog import Backlog
+from gridpact.community.readings.day_parts import KnownDays, find_scaled_parts
 from gridpact.community.readings.deliveries import (
     archive_cancellation,
     archive_messages,
@@ -327,14 +328,16 @@ class _Planner:
         """Add the signs that readings are implausible, or older than the stored ones."""
         office = self.office
         totals = sum_updates(office, energies)
-        history = sum_ledger(office, near=totals)
+        history = sum_ledger(office, near=totals, incomplete=updates.incomplete)
+        known = KnownDays(energies, totals, history)
+        parts = find_scaled_parts(office, self.people, self.readings, updates.parts, known)
         # Messages state when they were created, so only a table can be older without showing it.
         has_tables = not all(file_format.delivery for file_format in plan.formats)
         replacements = describe_replacements(office, self.people, energies, updates.replaced_parts)
         return plan._replace(
             totals=totals,
             comparison=compare_amounts(self.members, totals, history),
-            shapes=check_shapes(self.members, totals, history),
+            shapes=check_shapes(self.members, totals, history, parts),
             unknown_age=list(describe_unknown_age(office, self.members, plan.formats, energies)),
             replacements=list(replacements) if has_tables else [],
             repeats=list(
