@@ -31,24 +31,25 @@ def find_doubts(states: States) -> Iterator[Doubt]:
     if fallen := [state for state in states.values() if state.doubt_until_ms > seen_ms]:
         since_ms = min(state.doubt_since_ms for state in fallen)
         until_ms = max(state.doubt_until_ms for state in fallen)
-        reason = "A register fell, so any rise within a day may only undo that."
-        if until_ms - since_ms > DOUBT_MS * 3 // 2:
-            reason += (
-                " A counter that is reset every night never gives a measured slot; name the "
-                "lifetime counter with `import` and `export` in [source]."
-            )
+        reason = "A register fell, so a rise might be the counter catching up, and not energy."
         yield Doubt(since_ms, until_ms, reason)
     if any(state.held for state in states.values()):
         since_ms = max(state.alive_ms for state in states.values())
-        yield Doubt(since_ms, None, "The device's values do not continue the counted ones.")
+        yield Doubt(since_ms, None, "The device shows values that do not fit its earlier ones.")
     elif alive_ms := _find_long_standstill(states):
         yield Doubt(alive_ms, None, "No register has changed for a day.")
 
 
 def describe_fault(states: States, limits: Limits) -> str:
-    """Return why the latest messages are no news of the meter, or an empty string."""
+    """Return what is wrong with the registers, with its remedy, or an empty string."""
     remedy = "Check the connection between the device and the meter."
     for register, state in states.items():
+        is_repeated = state.doubt_until_ms - state.doubt_since_ms > DOUBT_MS * 3 // 2
+        if is_repeated and 0 < state.last.at_ms < state.doubt_until_ms:
+            return (
+                "A register falls again and again, so no slot is measured and energy is missing. "
+                "If it is reset every night, name the lifetime counter with `import` and `export`."
+            )
         if state.is_retired or state.seen_ms - state.last.at_ms <= MAX_MEASURED_GAP_MS:
             continue
         if state.held and not is_in_reach(state.last, state.held, limits):

@@ -236,7 +236,7 @@ class MeterStore:
         return list(find_doubts(self._states))
 
     def get_fault(self) -> str:
-        """Return why the latest messages are no news of the meter, or an empty string."""
+        """Return what is wrong with the registers, or an empty string."""
         return describe_fault(self._states, self._limits)
 
     def clock_moved(self, before_ms: int, now_ms: int) -> None:

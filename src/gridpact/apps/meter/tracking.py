@@ -144,8 +144,9 @@ def _count(state: RegisterState, sample: Sample, alive_ms: int, limits: Limits) 
     load_milliwh = _LOAD_W * interval_ms // W_MS_PER_MILLIWH + NOISE_MILLIWH
     is_jump = excess_milliwh > 0 and rise_milliwh > load_milliwh
     warning = ""
-    if state.held and not is_in_reach(state.held, sample, limits):
-        warning = f"ignored an implausible reading of {format_kwh(state.held.milliwh)}"
+    held = state.held
+    if held and (_find_fall(state, held, limits) > 0 or not is_in_reach(held, sample, limits)):
+        warning = f"ignored an implausible reading of {format_kwh(held.milliwh)}"
 
     since_ms = last.at_ms
     if is_jump and still_ms < last.at_ms:
@@ -180,6 +181,8 @@ def _restart(state: RegisterState, sample: Sample, until_ms: int, limits: Limits
     owed_milliwh = state.owed_milliwh if sample.at_ms < state.doubt_until_ms else 0
     # Another source may have counted the time in which this register was retired.
     since_ms = sample.at_ms - 1 if state.is_retired else state.alive_ms
+    if fall_milliwh > 0:  # The last rise may have been the wrong value, so its interval counts too.
+        since_ms -= MAX_MEASURED_GAP_MS
     is_prolonged = since_ms < state.doubt_until_ms
     unchanged = Sample(sample.at_ms, state.last.milliwh)
     gap = advance(state._replace(doubt_until_ms=until_ms), since_ms, unchanged, limits)

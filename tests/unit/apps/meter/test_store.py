@@ -223,8 +223,8 @@ def test_device_that_reports_once_a_minute_with_jitter_is_measured(store, period
 @pytest.mark.parametrize("fall_kwh", [0.1, 1, 60, 8000.25])
 def test_fall_loses_only_its_break_and_is_estimated_for_a_day(store, fall_kwh):
     """The register passes its old value later, which must not look like a return to it."""
-    feed(store, 0, 961, draw_900_w, 60)
-    feed(store, 1080, 90_001, lag_behind({1080: -fall_kwh}), 60)
+    feed(store, 0, 1021, draw_900_w, 60)
+    feed(store, 1140, 90_001, lag_behind({1140: -fall_kwh}), 60)
     assert sum_import_wh(store) == 100 * 225 - 3 * 15
     assert list_estimated(store) == list(range(1, 98))
 
@@ -245,18 +245,18 @@ def test_status_states_the_time_in_doubt_until_it_ends(tmp_path):
         feed(store, 1260, 2000, read, 60)
     with closing(MeterStore(path, LIMITS)) as store:  # without a flush
         (text,) = list_doubts(store)
-        assert "2023-11-14 22:19" in text
+        assert "2023-11-14 22:17" in text
         assert "2023-11-15 22:21" in text
-        assert "[source]" not in text
+        assert not store.get_fault()
         feed(store, 2040, 1260 + 86_401, read, 60)
         assert list_doubts(store) == []
 
 
 def test_counter_that_is_reset_every_night_gets_advice(store):
     feed(store, 0, 2 * 86_400, lambda at_s: {"day": (at_s + 80_000) % 86_400 / 4000}, 60)
-    assert list_estimated(store) == list(range(7, 191))
-    (text,) = list_doubts(store)
-    assert "[source]" in text
+    assert list_estimated(store) == list(range(6, 191))
+    assert len(list_doubts(store)) == 1
+    assert "`import`" in store.get_fault()
 
 
 @pytest.mark.parametrize("shift_s", [-10 * 86_400, 7200])
@@ -277,6 +277,12 @@ def test_doubt_outlasts_a_change_of_source(tmp_path):
             store.flush()
             assert [slot[0] for slot in list_slots(store) if slot[3]] == [0]
             assert sum_import_wh(store) <= 8 * 225
+
+
+@pytest.mark.parametrize("at_s", [1800, 1830])
+def test_fall_after_a_plausible_high_value_withdraws_the_slots_around_it(store, at_s):
+    feed(store, at_s % 60 - 60, 3700, lag_behind({at_s: 0.8, at_s + 1: -0.8}), 60)
+    assert list_estimated(store) == [1, 2, 3]
 
 
 def test_one_high_value_is_ignored(store):
