@@ -71,10 +71,11 @@ class TableSequence:
         self.import_table(self.members)
         self.write_tariff()
 
-    def apply(self, action):
+    def apply(self, action, accept=()):
         self.log.append(str(action))
         session = Session(Office.open(self.folder), self.today, datetime.now(UTC), lambda: self.key)
         plan = make_plan(action, session)
+        assert {question.code for question in plan.questions} <= set(accept), plan.questions
         apply_plan(action, plan, session, Request("command", "treasurer"))
         return {finding.code for finding in plan.findings}
 
@@ -85,7 +86,8 @@ class TableSequence:
         path = self.home / "members.csv"
         self.log.append(model.write_table(members))
         path.write_text(self.log[-1], "utf-8")
-        self.apply(ImportMembers(path))
+        # A random table may undo an edit on the page, also of a mandate.
+        self.apply(ImportMembers(path), ["table_reverts_member", "mandate_restored"])
 
     def write_tariff(self):
         pairs = zip(DAYS, self.tariff_cents, strict=True)
@@ -195,7 +197,7 @@ class TableSequence:
         )
         if self.read_count < count or has_leavers:
             self.import_readings(count)
-        codes = self.apply(ClosePeriod(period))
+        codes = self.apply(ClosePeriod(period), ["first_day_missing", "mandate_restored"])
         self.counts["closes that settled days"] += "days_settled_again" in codes
         return count, codes
 

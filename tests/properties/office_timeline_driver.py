@@ -129,12 +129,13 @@ class TimelineSequence:
     def forget_state(self):
         vars(self).pop("office", None)
 
-    def apply(self, action):
+    def apply(self, action, accept=()):
         """Apply an action, and return the codes of the findings that its preview shows."""
         self.log.append(f"{self.today}: {action}".replace(f"{self.home}/", ""))
         session = Session(self.office, self.today, datetime.now(UTC), lambda: self.key)
         self.forget_state()
         plan = make_plan(action, session)
+        assert {question.code for question in plan.questions} <= set(accept), plan.questions
         apply_plan(action, plan, session, Request("command", "treasurer"))
         self.seen |= {key: self.timeline[key] for key in CHOICES if key not in self.undated}
         return {finding.code for finding in plan.findings}
@@ -203,7 +204,7 @@ class TimelineSequence:
         self.apply(ImportReadings([path]))
 
     def close(self, period):
-        return self.apply(ClosePeriod(self.periods[period]))
+        return self.apply(ClosePeriod(self.periods[period]), ["first_day_missing"])
 
     def accept_undated(self, period):
         """Follow a correction that has applied undated values: earlier periods stay as they are."""

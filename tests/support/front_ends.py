@@ -69,6 +69,14 @@ class Pages(Program):
     def __init__(self, folder, client):
         super().__init__(folder)
         self.client, self._codes = client, []
+        self._may_confirm = False
+
+    def do(self, action, command=None, page=None, *, exit_code=0, accept=()):
+        """Confirm a page of warnings, but only if the step accepts each of its questions."""
+        self._may_confirm = True
+        self._accept, self._action = accept, action
+        super().do(action, command, page, exit_code=exit_code, accept=accept)
+        self._may_confirm = False
 
     def try_own_way(self, _command, page, _exit_code):
         if page is None:
@@ -85,7 +93,11 @@ class Pages(Program):
 
     def post(self, path, **values):
         page = self._read(self.client.post(path, data=values))
-        return self.submit(page, path) if 'name="accepted-warnings"' in page.text else page
+        if not self._may_confirm or 'name="accepted-warnings"' not in page.text:
+            return page
+        questions = self.community.plan(self._action).questions
+        assert {question.code for question in questions} <= set(self._accept)
+        return self.submit(page, path)
 
     def submit(self, page, path, **changes):
         """Submit the last form of a page that posts to a path, with the values that it shows."""

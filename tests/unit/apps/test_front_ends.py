@@ -42,7 +42,7 @@ from gridpact.community.actions.mail.mailbox import PASSWORD_VARIABLE, FetchMail
 from gridpact.community.actions.members import edits as members
 from gridpact.community.actions.members import supplier_prices
 from gridpact.community.actions.payments import bank as payments
-from gridpact.community.actions.payments import opening_balances, reminders, returns
+from gridpact.community.actions.payments import bank_files, opening_balances, reminders, returns
 from gridpact.community.actions.payments.bank_files import CreateBankFiles, WithdrawBankFile
 from gridpact.community.actions.payments.bookings import book as book_statements
 from gridpact.community.actions.payments.shares import SetShares
@@ -669,7 +669,7 @@ def original(built, tmp_path, monkeypatch, mail_server):
     monkeypatch.setattr(InboxWatcher, "fetch_mail", lambda *_: None)
     monkeypatch.setattr(RunWatcher, "poll", lambda *_: None)
     freeze_clock(NOON_S)
-    monkeypatch.setattr(payments, "prepare", prepare_real_files)
+    monkeypatch.setattr(bank_files, "prepare", prepare_real_files)
     # Typesetting takes most of the time, and all front ends share it.
     for module in ("billing.pdf_files", "actions.payments.reminder_letters"):
         monkeypatch.setattr(f"gridpact.community.{module}.write_pdf", lambda *_, **__: b"%PDF")
