@@ -136,7 +136,7 @@ def read_changes(
     changes, dated = {}, {}
     for field in fields:
         stored = field.get_value(settings, entry)
-        # Forms of earlier releases have fewer fields, and must not clear the others.
+        # A request that omits a field must not clear its setting.
         is_omitted = field.name not in form.values and field.control.kind not in {"flag", "choices"}
         if field.is_fixed or (is_omitted and stored is not None):
             continue

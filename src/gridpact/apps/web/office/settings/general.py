@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tomllib
 from dataclasses import replace
 from typing import Any
 
@@ -37,6 +36,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import CONTRACTS, SHARING
 from gridpact.core.text.translation import Message, Translator
+from gridpact.core.toml_text import parse_toml
 
 PROFILE = "tax_profile"
 TEXT_MAX = 200_000
@@ -196,7 +196,7 @@ def save_file(request: WebRequest) -> Response[Any]:
 
 
 def _read_profile_name(office: Office) -> str:
-    return str(tomllib.loads(read_settings_text(office.folder).text).get(PROFILE, ""))
+    return str(parse_toml(read_settings_text(office.folder).text).get(PROFILE, ""))
 
 
 def _render_general(request: WebRequest, form: Form) -> Response[Any]:

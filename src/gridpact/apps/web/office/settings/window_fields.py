@@ -72,7 +72,7 @@ def read_windows(groups: Sequence[Group], form: Form, count: int) -> str | None:
     Args:
         count: the number of windows that exist. Only these can be removed by clearing their hours.
     """
-    if groups[0].fields[0].name not in form.values:  # Forms of earlier releases lack the fields.
+    if groups[0].fields[0].name not in form.values:  # Omitted fields must clear nothing.
         return None
     windows = []
     for number, group in enumerate(groups, 1):
