@@ -62,6 +62,22 @@ def round_half_even(values: FloatArray, *, name: str, low: int, high: int) -> In
     return rounded.astype(np.int64)
 
 
+def round_unbounded(values: FloatArray, *, name: str) -> list[int]:
+    """Round `values` to integers of any size, with ties to even, for sums outside the ledger.
+
+    Raises:
+        QuantizeError: a value is NaN or infinite.
+
+    >>> round_unbounded(np.array([2.5, 1e19]), name="mass_ug")
+    [2, 10000000000000000000]
+    """
+    # Every float beyond 2^53 is an integer already, so only the others need rounding and a check.
+    is_large = np.isfinite(values) & (np.abs(values) > FLOAT_EXACT_MAX)
+    small = np.where(is_large, 0.0, values)
+    rounded = round_half_even(small, name=name, low=-FLOAT_EXACT_MAX, high=FLOAT_EXACT_MAX)
+    return list(map(int, np.where(is_large, values, rounded).tolist()))
+
+
 def stack_rows(rows: Sequence[Sequence[int]]) -> IntArray:
     """Return equally long lists of integers as a read-only array, three times as fast as numpy.
 

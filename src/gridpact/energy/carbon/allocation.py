@@ -9,7 +9,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.model.carbon import Allocation, LoadKind, SourceKind
-from gridpact.core.quantize import FLOAT_EXACT_MAX, round_half_even
+from gridpact.core.quantize import FLOAT_EXACT_MAX, round_half_even, round_unbounded
 from gridpact.core.units import INT64_MAX, split_by_largest_remainder
 from gridpact.energy.carbon.checks import TracingError
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import ArrayLike
 
-    from gridpact.core.model.carbon import FloatArray, IntArray, Trace
+    from gridpact.core.model.carbon import IntArray, Trace
 
 UG_PER_T = 1e12
 UNTRACED_MAX = 1e-4
@@ -41,7 +41,7 @@ def allocate(trace: Trace, hours: float, snapshot: int = 0) -> Allocation:
 
     Raises:
         InputError: `hours` or `snapshot` is out of range.
-        QuantizeError: an emission is 2^53 micrograms or more.
+        QuantizeError: an emission is not finite.
         TracingError: the untraced share exceeds `UNTRACED_MAX`.
     """
     if not 0.0 < hours < np.inf:
@@ -51,9 +51,9 @@ def allocate(trace: Trace, hours: float, snapshot: int = 0) -> Allocation:
         message = f"{snapshot} does not exist; allowed: 0 to {count - 1}"
         raise InputError([Problem("snapshot", message)])
     scale = hours * UG_PER_T
-    emitted = _round_ug(trace.source_t_per_h[snapshot] * scale, "emitted_ug")
-    consumed = _round_ug(trace.load_t_per_h[snapshot] * scale, "load_ug")
-    lost = _round_ug(trace.loss_t_per_h[snapshot] * scale, "loss_ug")
+    emitted = round_unbounded(trace.source_t_per_h[snapshot] * scale, name="emitted_ug")
+    consumed = round_unbounded(trace.load_t_per_h[snapshot] * scale, name="load_ug")
+    lost = round_unbounded(trace.loss_t_per_h[snapshot] * scale, name="loss_ug")
     total = sum(emitted) + sum(-loss for loss in lost if loss < 0)
     weights = [*consumed, *(max(loss, 0) for loss in lost)]
     missing = total - sum(weights)
@@ -164,9 +164,3 @@ def _build_allocation(
     )
     invariant(allocation.residual_ug == 0, f"{allocation.residual_ug} ug are not allocated")
     return allocation
-
-
-def _round_ug(values: FloatArray, name: str) -> list[int]:
-    limit = FLOAT_EXACT_MAX
-    rounded: list[int] = round_half_even(values, name=name, low=-limit, high=limit).tolist()
-    return rounded

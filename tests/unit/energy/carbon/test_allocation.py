@@ -62,6 +62,15 @@ def test_no_carbon_at_all() -> None:
     assert (allocation.emitted_ug, allocation.load_ug, allocation.residual_ug) == ((0,), (0,), 0)
 
 
+@pytest.mark.parametrize("hours", [1e4, 1e9])
+def test_a_balance_beyond_floats_and_64_bits_is_exact(hours: float) -> None:
+    result = trace_all_kinds()
+    allocation = allocate(result, hours)
+    assert max(allocation.emitted_ug) > 2**53
+    assert allocation.residual_ug == 0
+    assert allocation.consumed_ug == pytest.approx(hours * allocate(result, 1.0).consumed_ug)
+
+
 def test_invalid_input_is_rejected() -> None:
     result = trace_all_kinds()
     for hours in (0.0, -1.0, np.nan):
@@ -70,7 +79,7 @@ def test_invalid_input_is_rejected() -> None:
     with pytest.raises(InputError, match=r"snapshot: 1 does not exist; allowed: 0 to 0"):
         allocate(result, 1.0, 1)
     with pytest.raises(QuantizeError, match="emitted_ug"):
-        allocate(result, 1e4)
+        allocate(result, 1e300)
     half = replace(result, bus_t_per_mwh=result.bus_t_per_mwh / 2)
     with pytest.raises(TracingError, match="did not reach a load or loss"):
         allocate(half, 1.0)
