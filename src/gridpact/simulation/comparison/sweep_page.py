@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from html import escape
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.markup import Html, joined, tag
@@ -32,7 +31,7 @@ from gridpact.simulation.reports.page.elements import (
     rest_note,
     wide_table,
 )
-from gridpact.simulation.reports.page.plots import Figure, Spec, frame, title
+from gridpact.simulation.reports.page.plots import Figure, Spec, escape_label, frame, title
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -162,21 +161,21 @@ def _draw(
                 },
                 "marker": marker | {"size": 8},
                 "text": [combination.format(metric, group) for combination in combinations],
-                "hovertemplate": f"{legend}: %{{text}} {_escape(unit)}<extra></extra>",
+                "hovertemplate": f"{legend}: %{{text}} {escape_label(unit)}<extra></extra>",
             }
         )
         key = (group, metric.name)
         rows += [[*c.values, *key, *c.estimates[key]] for c in combinations if key in c.estimates]
     layout = frame()
     layout["xaxis"] |= {
-        "title": title("<br>".join(map(_escape, fields))),
+        "title": title("<br>".join(map(escape_label, fields))),
         "tickvals": positions,
         "ticktext": ["<br>".join(map(_shorten, c.values)) for c in combinations],
         "range": [-0.5, len(combinations) - 0.5],
         "showgrid": False,
         "minor": {"tick0": 0.5, "dtick": 1, "showgrid": True, "gridcolor": "@line"},
     }
-    layout["yaxis"] |= {"title": title(_escape(unit)), "zeroline": True, "rangemode": "tozero"}
+    layout["yaxis"] |= {"title": title(escape_label(unit)), "zeroline": True, "rangemode": "tozero"}
     layout["showlegend"] = True
     row_px = max(NARROW_LINE_PX * len(fields), NARROW_MARKER_PX * len(series))
     height_px = NARROW_MARGINS_PX + NARROW_LINE_PX * len(series) + row_px * len(combinations)
@@ -204,12 +203,7 @@ def _transpose(data: Sequence[Spec], layout: Spec) -> Spec:
 def _shorten(value: str) -> str:
     # Keep both ends, because variants of one function or file differ only at the end.
     half = LABEL_LETTERS // 2
-    return _escape(value if len(value) <= LABEL_LETTERS else f"{value[:half]}…{value[-half:]}")
-
-
-def _escape(text: str) -> str:
-    """Keep Plotly from reading a user's text as markup, and the page's script as a colour."""
-    return escape(text, quote=False).replace("@", "&#64;")
+    return escape_label(value if len(value) <= LABEL_LETTERS else f"{value[:half]}…{value[-half:]}")
 
 
 def _render_tables(

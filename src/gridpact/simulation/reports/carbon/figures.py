@@ -11,7 +11,7 @@ import numpy as np
 from gridpact.energy.carbon import Tracer
 from gridpact.simulation.reports.carbon.timeline import COLOUR_BAR, SCALE
 from gridpact.simulation.reports.export.tables import csv_text
-from gridpact.simulation.reports.page.plots import Figure, Spec, frame
+from gridpact.simulation.reports.page.plots import Figure, Spec, escape_label, frame
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, FlowNetwork, IntArray, Trace
@@ -52,7 +52,7 @@ def map_figure(trace: Trace) -> Figure:
                 "name": "Nothing flows",
                 "x": x[dead].tolist(),
                 "y": y[dead].tolist(),
-                "text": [network.bus_ids[i] for i in dead.tolist()],
+                "text": [escape_label(network.bus_ids[i]) for i in dead.tolist()],
                 "marker": {"size": 9, "color": "@paper", "line": {"color": "@grid", "width": 1.5}},
                 "hovertemplate": "%{text}: nothing flows<extra></extra>",
             }
@@ -78,7 +78,7 @@ def _draw_buses(trace: Trace, x: FloatArray, y: FloatArray, live: IntArray) -> S
         "textposition": "top center",
         "x": x[live].tolist(),
         "y": y[live].tolist(),
-        "text": [network.bus_ids[i] for i in live.tolist()],
+        "text": [escape_label(network.bus_ids[i]) for i in live.tolist()],
         "marker": {
             "size": 12 if len(network.bus_ids) <= 2 * LABELLED_MAX else 7,
             "color": (G_PER_T * rho[live]).tolist(),
@@ -113,7 +113,7 @@ def sankey_figure(trace: Trace) -> Figure:
         "hovertemplate": "%{source.label} to %{target.label}: %{value:.6f} MW<extra></extra>",
     }
     node = {
-        "label": [*sources, *loads],
+        "label": [escape_label(name) for name in (*sources, *loads)],
         "color": ["@bid"] * len(sources) + ["@load"] * (len(loads) - 1) + ["@offer"],
         "pad": 16,
         "thickness": 14,

@@ -20,6 +20,7 @@ from gridpact.simulation.reports.page.plots import (
     Spec,
     bars_of,
     by_period,
+    escape_label,
     step_values,
     steps,
     title,
@@ -147,7 +148,9 @@ def _build_member_menu(timeline: Timeline, names: list[str], use: Use, everybody
     for name, values, row in choices:
         intensity, *origins = _extract_plot_values(values, row)
         y = [step_values(timeline, intensity), *(by_period(timeline, kwh) for kwh in origins)]
-        buttons.append({"label": name, "method": "restyle", "args": [{"y": y}, [1, 2, 3, 4]]})
+        buttons.append(
+            {"label": escape_label(name), "method": "restyle", "args": [{"y": y}, [1, 2, 3, 4]]}
+        )
     return {
         "buttons": buttons,
         "x": 1,

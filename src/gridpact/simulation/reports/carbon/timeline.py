@@ -15,7 +15,15 @@ import polars as pl
 
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, WH_PER_KWH
 from gridpact.simulation.reports.export.tables import csv_text
-from gridpact.simulation.reports.page.plots import Figure, Spec, axis, bars_of, one_panel, title
+from gridpact.simulation.reports.page.plots import (
+    Figure,
+    Spec,
+    axis,
+    bars_of,
+    escape_label,
+    one_panel,
+    title,
+)
 from gridpact.simulation.reports.timeline import Timeline
 
 if TYPE_CHECKING:
@@ -69,7 +77,9 @@ def mix_figure(
     columns, rest = _select_sources(names, mw_or_wh)
     colours = [*COLOURS[: len(columns) - 1], REST_COLOUR] if rest else COLOURS
     for colour, (name, values) in zip(colours, columns, strict=False):
-        drawn = bars_of(timeline, name, np.nan_to_num(scale * values).tolist(), colour)
+        drawn = bars_of(
+            timeline, escape_label(name), np.nan_to_num(scale * values).tolist(), colour
+        )
         data.append(drawn | {"yaxis": "y", "hovertemplate": f"%{{y:.4~g}} {shown_unit}"})
     layout = one_panel(timeline)
     layout["barmode"] = "stack"
@@ -147,7 +157,7 @@ def _intensity_rows(timeline: Timeline, names: Sequence[str], values: FloatArray
     return {
         "type": "heatmap",
         "x": [*timeline.starts, timeline.bounds[1]],
-        "y": list(names),
+        "y": list(map(escape_label, names)),
         "z": [_replace_nan(values[:, place]) for place in range(len(names))],
         "colorscale": SCALE,
         "zmin": 0.0,
@@ -222,7 +232,7 @@ def _draw_step_line(
             y.append(value)
     return {
         "type": "scatter",
-        "name": name,
+        "name": escape_label(name),
         "x": x,
         "y": y,
         "mode": "lines",

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from html import escape
 from typing import Any, TypeVar
 
 from gridpact.core.units import MS_PER_DAY, MS_PER_S
@@ -67,6 +68,15 @@ def axis() -> Spec:
         "tickfont": {"color": "@muted"},
         "automargin": True,
     }
+
+
+def escape_label(text: str) -> str:
+    """Keep Plotly from reading a user's text as markup, and the page's script as a colour.
+
+    >>> escape_label("@<b>%{x}")
+    '&#64;&lt;b&gt;&#37;{x}'
+    """
+    return escape(text, quote=False).replace("@", "&#64;").replace("%{", "&#37;{")
 
 
 def title(text: str) -> Spec:

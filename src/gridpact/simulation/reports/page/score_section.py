@@ -15,7 +15,7 @@ from gridpact.simulation.reports.page.elements import (
     build_plot_section,
     wide_table,
 )
-from gridpact.simulation.reports.page.plots import Figure, frame, title
+from gridpact.simulation.reports.page.plots import Figure, escape_label, frame, title
 from gridpact.simulation.scenario.setting_effects import explain_unused_voting
 
 if TYPE_CHECKING:
@@ -109,7 +109,7 @@ def credit_figure(scores: Sequence[RoundScores], labels: Mapping[str, str]) -> F
         {
             "type": "scatter",
             "mode": "lines+markers",
-            "name": labels.get(name, name),
+            "name": escape_label(labels.get(name, name)),
             "x": days,
             "y": [daily.credit_micro.get(name, 0) / POINT_MICRO for daily in scores],
             "hovertemplate": "%{y:.1f} points",
