@@ -9,6 +9,7 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, NamedTuple, cast
 
+from gridpact.core.errors import Problem, shown
 from gridpact.core.plugins import list_plugins
 
 if TYPE_CHECKING:
@@ -124,6 +125,18 @@ NETWORK_ENGINES = tuple(name for name, engine in ENGINES.items() if engine.netwo
 """Engines that start one process per validator."""
 REPLICA_ENGINES = tuple(name for name, engine in ENGINES.items() if engine.protocol)
 """Engines that run a gridpact replica."""
+VALIDATORS_MAX = 16
+"""Maximum number of validator processes that a run or a test network starts on one machine."""
+
+
+def check_engine(engine: str, validators: int | None, prefix: str = "") -> list[Problem]:
+    """Return the problems of a run's engine and validators; `prefix` precedes their names."""
+    if engine not in ENGINES:
+        return [Problem(f"{prefix}engine", f"{engine!r} is not one of: {', '.join(ENGINES)}")]
+    if ENGINES[engine].network and validators is not None and not 1 <= validators <= VALIDATORS_MAX:
+        message = f"{shown(validators)} is not in 1..{VALIDATORS_MAX} for {engine}"
+        return [Problem(f"{prefix}validators", message)]
+    return []
 
 
 @cache

@@ -5,16 +5,21 @@ from __future__ import annotations
 import reprlib
 from collections.abc import Iterable, Mapping
 from datetime import date
+from itertools import islice
 from numbers import Integral, Number
 from os import PathLike
 from types import NoneType
-from typing import TYPE_CHECKING, get_args
+from typing import TYPE_CHECKING, TypeVar, get_args
 
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
     from types import UnionType
 
+Item = TypeVar("Item")
+
+ITEMS_MAX = 100_000
+"""Length of an iterable argument, which may be endless. No scenario has that many members."""
 PATH: type | UnionType = str | PathLike
 _DESCRIPTIONS: dict[object, str] = {
     str: "a string",
@@ -44,3 +49,11 @@ def check_types(**arguments: tuple[object, type | UnionType]) -> None:
             problems.append(Problem(name, f"{fact}; pass {' or '.join(names)}"))
     if problems:
         raise InputError(problems)
+
+
+def list_items(name: str, items: Iterable[Item]) -> list[Item]:
+    """Return the items of the argument `name`; raise InputError if there are over `ITEMS_MAX`."""
+    listed = list(islice(items, ITEMS_MAX + 1))
+    if len(listed) > ITEMS_MAX:
+        raise InputError([Problem(name, f"has more than {ITEMS_MAX:,} items; pass fewer")])
+    return listed

@@ -1,4 +1,4 @@
-"""Atomic writes of files and folders, and file locks that are released when a process ends."""
+"""Bounded reads, atomic writes, and file locks that are released when a process ends."""
 
 from __future__ import annotations
 
@@ -24,15 +24,63 @@ PARTIAL, OLD, LOCK = ".partial", ".old", ".lock"
 """Suffixes of hidden names beside a target: the new version while it is written, the old version
 while it is replaced, and the lock file of the writing process."""
 
+TEXT_BYTES_MAX = 2**24
+"""Size of a file of settings, keys or requests. A scenario with 10,000 members takes about 1 MB."""
+PROOF_BYTES_MAX = 2**26
+"""Size of a proof or a genesis file that somebody hands in."""
+DATA_BYTES_MAX = 250_000_000
+"""Size of a data file that is parsed at once. A solved flow takes about 200 bytes per element."""
+STREAM_BYTES_MAX = 2**26
+"""Size of a pipe's content or of a line, which must be read before it is known to be too long."""
 
-def read_text(path: Path | Traversable) -> str:
-    """Read a UTF-8 text file.
+
+def read_bytes(path: Path | Traversable, bytes_max: int = TEXT_BYTES_MAX) -> bytes:
+    """Read a user's file, which may be a pipe.
 
     Raises:
-        InputError: the file cannot be opened or is not UTF-8.
+        InputError: the file has more than `bytes_max` bytes.
+        OSError: it cannot be read.
+    """
+    size = path.stat().st_size if isinstance(path, Path) else 0  # 0 for a pipe or a device
+    limit = min(bytes_max, max(size, STREAM_BYTES_MAX))
+    with path.open("rb") as file:
+        if size <= limit and len(data := file.read(limit + 1)) <= limit:
+            return data
+    raise too_large(str(path), limit)
+
+
+def read_lines(path: Path) -> Iterator[bytes]:
+    """Yield the lines of a user's file of any length.
+
+    Raises:
+        InputError: a line has more than `STREAM_BYTES_MAX` bytes.
+        OSError: the file cannot be read.
+    """
+    with path.open("rb") as file:
+        for number, line in enumerate(iter(lambda: file.readline(STREAM_BYTES_MAX + 1), b""), 1):
+            if len(line) > STREAM_BYTES_MAX:
+                raise too_large(f"{path}:{number}", STREAM_BYTES_MAX)
+            yield line
+
+
+def too_large(where: str, bytes_max: int) -> InputError:
+    """Return the error for an input that exceeds its size limit."""
+    message = Message(
+        "is larger than the limit of {limit} bytes; check that it is the right file",
+        limit=bytes_max,
+    )
+    return InputError([Problem(where, message)])
+
+
+def read_text(path: Path | Traversable, bytes_max: int | None = TEXT_BYTES_MAX) -> str:
+    """Read a UTF-8 text file. `bytes_max` is None for a file that gridpact itself has stored.
+
+    Raises:
+        InputError: the file cannot be opened, is too large or is not UTF-8.
     """
     try:
-        return path.read_bytes().decode("utf-8-sig")
+        data = path.read_bytes() if bytes_max is None else read_bytes(path, bytes_max)
+        return data.decode("utf-8-sig")
     except OSError as error:
         where = str(path)
         reason: str | Message = Message(

@@ -18,7 +18,7 @@ from nacl.utils import random
 from gridpact.consensus.engines import NETWORK_ENGINES
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import read_text, write_atomically
+from gridpact.core.files import PROOF_BYTES_MAX, read_text, write_atomically
 from gridpact.ledger.governance.types import Admission
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.node.cometbft.config import COMETBFT, derive_node_id, write_node_key
@@ -183,7 +183,8 @@ def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bo
         if nearby := sorted(home.glob(f"*/{CANDIDATE}")):
             advice = f"name the candidate's folder, such as {nearby[0].parent}"
         raise InputError([Problem(str(home), f"has no {CANDIDATE}; {advice}")])
-    candidate, genesis = read_candidate(home / CANDIDATE), read_genesis(genesis_path)
+    candidate = read_candidate(home / CANDIDATE)
+    genesis = read_genesis(genesis_path, PROOF_BYTES_MAX)
     if (home / GENESIS).is_file() and read_genesis(home / GENESIS) != genesis:
         text = (
             f"has joined another network than that of {genesis_path}; run `gridpact community "

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gridpact.core.arguments import PATH, check_types
+from gridpact.core.arguments import PATH, check_types, list_items
 from gridpact.core.errors import InputError, Problem, install
 from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms
 
@@ -60,6 +60,8 @@ def clear_microgrids(
     check_types(
         terms=(terms, MicrogridTerms), bids=(bids, Iterable), weights=(weights, Iterable | None)
     )
+    bids = list_items("bids", bids)
+    weights = None if weights is None else list_items("weights", weights)
     check_types(**{f"bids[{index}]": (bid, MicrogridBid) for index, bid in enumerate(bids)})
     try:
         from gridpact.markets.microgrid.solver import clear_microgrids as clear

@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, replace
+from itertools import islice
 from numbers import Integral
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
@@ -158,7 +159,8 @@ def find_problems(options: JobOptions) -> list[Problem]:
     choices: list[tuple[str, object, Collection[str]]] = []
     counts: list[tuple[str, object, int, int]] = []
     if _is_list(options.providers):
-        choices += [("--providers", name, ("honest", *KINDS)) for name in options.providers]
+        names = islice(options.providers, PROVIDERS_MAX)
+        choices += [("--providers", name, ("honest", *KINDS)) for name in names]
         counts.append(("--providers", len(options.providers), 1, PROVIDERS_MAX))
     else:
         message = f"{options.providers!r} is not a list; pass one such as ['honest', 'zeros']"

@@ -11,7 +11,8 @@ from pathlib import Path
 
 import polars as pl
 
-from gridpact.core.files import write_atomically
+from gridpact.core.errors import InputError
+from gridpact.core.files import DATA_BYTES_MAX, read_bytes, write_atomically
 from gridpact.core.model import RunResult, Scenario, SlotResult
 from gridpact.core.output_files import is_unchanged, read_file_list, replace_output
 from gridpact.node.engine.identity import EMBEDDED
@@ -97,8 +98,8 @@ def is_run_folder(folder: Path) -> bool:
     if MANIFEST in read_file_list(folder):
         return True
     try:
-        summary = json.loads((folder / MANIFEST).read_bytes())
-    except (OSError, ValueError):
+        summary = json.loads(read_bytes(folder / MANIFEST, DATA_BYTES_MAX))
+    except (OSError, ValueError, RecursionError, InputError):
         return False
     return isinstance(summary, dict) and summary.keys() >= {"scenario", "traded_wh"}
 

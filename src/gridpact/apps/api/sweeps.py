@@ -56,6 +56,8 @@ from gridpact.simulation.study.physics import PhysicsCache
 if TYPE_CHECKING:
     from gridpact.core.model import Scenario
 
+JOBS_MAX = 1024
+"""Maximum number of processes that a sweep starts on this computer."""
 CONNECT_S = 10
 """Timeout for connecting to a Dask scheduler."""
 FILE_CHANGED = (
@@ -143,8 +145,9 @@ def _run_sweep(
     check_types(dask=(dask or None, str | None))
     if progress and not callable(progress):
         raise InputError([Problem("progress", f"{progress!r} is not a function; pass one")])
-    if jobs != -1 and jobs < 1:
-        raise InputError([Problem("jobs", f"{jobs} is not allowed; allowed: 1 or more, or -1")])
+    if jobs != -1 and not 1 <= jobs <= JOBS_MAX:
+        message = f"{jobs} is not allowed; allowed: 1 to {JOBS_MAX}, or -1"
+        raise InputError([Problem("jobs", message)])
     grid = {field: pack_functions(field, _distinct(values)) for field, values in vary.items()}
     folder = None if out is None else Path(out)
     with ExitStack() as stack:

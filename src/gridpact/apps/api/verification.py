@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from gridpact.core.arguments import check_types
 from gridpact.core.errors import InputError, Problem, hash_from
+from gridpact.core.files import PROOF_BYTES_MAX, too_large
 from gridpact.core.model import Bill, BillLine, CarbonLine, CarbonStatement
 from gridpact.ledger.app.proof_values import Statement, open_claim
 from gridpact.ledger.kernel.proofs import ProofError, check_proof, read_proof
@@ -75,6 +76,8 @@ def verify_carbon(proof: bytes, root: str) -> ProvedCarbon:
 def _verify_statement(proof: bytes, root: str) -> tuple[Statement | None, int]:
     """Verify a proof against a root; return the proved statement and the block height."""
     check_types(proof=(proof, bytes | bytearray | memoryview | str), root=(root, str))
+    if len(proof) > PROOF_BYTES_MAX:
+        raise too_large("proof", PROOF_BYTES_MAX)
     root_hash = hash_from(root, "root")
     try:
         proved = check_proof(read_proof(proof), root_hash)

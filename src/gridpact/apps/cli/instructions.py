@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any
@@ -13,6 +12,7 @@ import typer
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import read_text
+from gridpact.core.toml_text import parse_toml
 
 Changes = Annotated[
     list[str] | None,
@@ -33,8 +33,8 @@ def apply_changes(
 ) -> dict[str, Any]:
     """Return a member's instructions after `--from` and `--set`, without validating them."""
     try:
-        table = dict(given) if file is None else tomllib.loads(read_text(file))
-    except (ValueError, RecursionError) as error:
+        table = dict(given) if file is None else parse_toml(read_text(file))
+    except ValueError as error:
         text = f"is not valid TOML: {error}. Correct that line."
         raise InputError([Problem(str(file), text)]) from error
     for change in changes:
@@ -52,8 +52,8 @@ def apply_changes(
 def parse_value(text: str) -> Any:
     """Read the value of a `KEY=VALUE` argument as TOML."""
     try:
-        return tomllib.loads(f"value = {text}")["value"]
-    except (ValueError, RecursionError):
+        return parse_toml(f"value = {text}")["value"]
+    except ValueError:
         return text  # A word needs no quotes, and validation names any other mistake.
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import calendar
-import tomllib
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -12,6 +11,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import typer
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import read_text
+from gridpact.core.toml_text import parse_toml
 
 if TYPE_CHECKING:
     from gridpact.apps.meter.investment import Earnings, Investment
@@ -62,9 +63,8 @@ def is_settings_file(path: Path) -> bool:
     if path.suffix == ".toml":
         return True
     try:
-        is_small = path.stat().st_size <= _SETTINGS_BYTES_MAX
-        return is_small and bool(tomllib.loads(path.read_text("utf-8-sig")))
-    except (OSError, ValueError):
+        return bool(parse_toml(read_text(path, _SETTINGS_BYTES_MAX)))
+    except (InputError, ValueError):
         return False
 
 

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 import structlog
 
 from gridpact.core.errors import GridpactError, InputError, Problem, describe_missing_package
+from gridpact.core.files import read_bytes
 
 if TYPE_CHECKING:
     from datetime import tzinfo
@@ -196,9 +197,7 @@ def file_bytes(path: Path, largest: int) -> bytes:
         InputError: it cannot be read, or is larger than `largest` bytes.
     """
     try:
-        if path.stat().st_size > largest:
-            raise InputError([Problem(str(path), f"is larger than the limit of {largest:,} bytes")])
-        return path.read_bytes()
+        return read_bytes(path, largest)
     except OSError as error:
         raise InputError([Problem(str(path), f"cannot be read: {error.strerror}")]) from error
 

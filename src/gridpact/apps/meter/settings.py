@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import stat
-import tomllib
 from pathlib import Path
 from typing import Annotated, Any, TypeVar
 from zoneinfo import ZoneInfo
@@ -22,6 +21,7 @@ from gridpact.apps.meter.sources import SOURCES, Source
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.files import read_text
+from gridpact.core.toml_text import parse_toml
 from gridpact.node.signer.keyfile import SigningKey
 
 StructType = TypeVar("StructType", bound=msgspec.Struct)
@@ -152,8 +152,8 @@ def _create_source(table: dict[str, Any], file: str) -> Source:
 
 def _read_toml(path: Path) -> dict[str, Any]:
     try:
-        return tomllib.loads(read_text(path))
-    except (ValueError, RecursionError) as error:
+        return parse_toml(read_text(path))
+    except ValueError as error:
         text = f"is not valid TOML: {error}. Correct that line."
         raise InputError([Problem(path.name, text)]) from error
 

@@ -245,6 +245,6 @@ def _erase_differences(path: Path, member: Member, others: set[str]) -> None:
             for holding in member.points
         )
 
-    rows = list(csv.reader(io.StringIO(read_text(path))))
+    rows = list(csv.reader(io.StringIO(read_text(path, bytes_max=None))))
     if len(kept := [row for row in rows if not is_own(*row)]) < len(rows):
         write_atomically(path, csv_bytes(kept), OWNER_ONLY)

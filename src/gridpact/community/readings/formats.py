@@ -96,7 +96,7 @@ def erase_points(folder: Path, points: Collection[str]) -> None:
         return any(re.search(rf"(?<![^\W_]){item}(?![^\W_])", text) for item in spellings)
 
     for name, path in list_format_files(folder).items():
-        if not (_CONFIRMED.fullmatch(name) and is_erased(read_text(path))):
+        if not (_CONFIRMED.fullmatch(name) and is_erased(read_text(path, bytes_max=None))):
             continue
         old = load_profile(path)
         signature = tuple(column for column in old.recognise.columns if not is_erased(column))

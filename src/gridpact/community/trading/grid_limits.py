@@ -10,6 +10,8 @@ from msgspec import Meta
 
 from gridpact.community.office import MARKET, Task
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import read_text
+from gridpact.core.toml_text import parse_toml
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.grid.handlers import DeclareGridRules, may_declare_grid_rules
 from gridpact.ledger.kernel import owner_of
@@ -52,8 +54,8 @@ def read_grid_rules(folder: Path) -> GridRules | None:
     if not path.exists():
         return None
     try:
-        choice = msgspec.toml.decode(path.read_bytes(), type=_Choice)
-    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+        choice = msgspec.convert(parse_toml(read_text(path)), _Choice)
+    except (ValueError, msgspec.ValidationError) as error:
         raise InputError([Problem(str(path), f"{error}; correct the file")]) from error
     return GridRules(
         1 if choice.enabled else 0,

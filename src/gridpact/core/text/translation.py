@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from babel.messages import Catalog
 
 SOURCE_LANGUAGE = "en"
+_CATALOGUE_CHARACTERS_MAX = 2**24
+"""The limit of `core.files.read_text`, which cannot serve here because it imports this module."""
 LOCALE_FOLDER = Path(__file__).with_name("locale")
 
 
@@ -280,7 +282,12 @@ def read_catalogue(path: Path) -> Catalog:
 
     try:
         locale = Locale.parse(path.stem)
-        return read_po(io.StringIO(path.read_text("utf-8-sig")), locale, abort_invalid=True)
+        with path.open(encoding="utf-8-sig") as file:
+            content = file.read(_CATALOGUE_CHARACTERS_MAX + 1)
+        if len(content) > _CATALOGUE_CHARACTERS_MAX:
+            text = f"has more than {_CATALOGUE_CHARACTERS_MAX:,} characters; name a catalogue"
+            raise InputError([Problem(str(path), text)])
+        return read_po(io.StringIO(content), locale, abort_invalid=True)
     except (OSError, PoFileError, UnknownLocaleError, ValueError) as error:
         text = f"{error}. A catalogue is a UTF-8 gettext file named after a locale, such as fr.po."
         raise InputError([Problem(str(path), text)]) from error

@@ -13,6 +13,7 @@ from gridpact.energy.grid.csv_folder import COLUMNS, load_csv_folder
 from gridpact.energy.grid.pandapower_json import load_pandapower_json, rows_of_frame
 from gridpact.energy.grid.pandapower_tables import network_of_frames
 from gridpact.energy.grid.pgm_json import load_pgm_json
+from gridpact.energy.tables.limits import BYTES_MAX
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -55,7 +56,7 @@ def load_network(reference: str, base: Path) -> Network:
             message = f"{shown(str(path))} is not a folder; correct the path"
             raise InputError([Problem(reference, message)])
         return load_csv_folder(path, reference)
-    text = read_text(path)
+    text = read_text(path, BYTES_MAX)  # A pandapower file can hold a year of profiles.
     if form == "pandapower":
         return load_pandapower_json(text, reference)
     return load_pgm_json(text, reference)

@@ -24,7 +24,7 @@ from gridpact.energy.metering.detection.units import HOUSEHOLD_WH_A_DAY
 from gridpact.energy.metering.rows import load_rows
 from gridpact.energy.metering.series_names import SUM
 from gridpact.energy.tables.problems import ProblemLog
-from gridpact.energy.tables.timestamps import Clock
+from gridpact.energy.tables.timestamps import Clock, month_first
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -63,14 +63,15 @@ def choose_zone(table: Table, source: ProfileSource) -> str:
         return source.time_zone
 
 
-def label_of(labels: pl.Series, zone: tzinfo) -> IntervalLabel:
+def label_of(labels: pl.Series, zone: tzinfo, stated_month_first: bool | None) -> IntervalLabel:
     """Infer whether timestamps mark the starts or the ends of their intervals.
 
     In a file of whole days, end times run from 00:15 to 00:00.
     """
     if labels.str.contains("24:00", literal=True).any():
         return IntervalLabel.END
-    times = np.unique(Clock(zone, IntervalLabel.START, 0).times(labels))
+    order = month_first(labels) if stated_month_first is None else stated_month_first
+    times = np.unique(Clock(zone, IntervalLabel.START, 0, month_first=bool(order)).times(labels))
     times = times[times >= 0]
     if len(times) < 2:
         return IntervalLabel.START

@@ -87,7 +87,7 @@ def lay_out_series(
     label = IntervalLabel.END if source.total else source.label
     time = TimeRules(
         zone,
-        label or label_of(pl.Series(labels.texts, dtype=pl.String), zone),
+        label or label_of(pl.Series(labels.texts, dtype=pl.String), zone, source.month_first),
         source.month_first,
         fixed_day="end" if source.layout is ProfileLayout.UCI else None,
     )

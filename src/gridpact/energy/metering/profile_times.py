@@ -20,7 +20,7 @@ from gridpact.energy.metering.rows import TextColumn, factorize, join_date_and_c
 from gridpact.energy.metering.time_pattern import rewrite_times
 from gridpact.energy.metering.timeline import has_month_first
 from gridpact.energy.tables.calendar import day_bounds, parse_zone, wall_text
-from gridpact.energy.tables.timestamps import Clock, wall_instants
+from gridpact.energy.tables.timestamps import Clock, require_month_first, wall_instants
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -185,7 +185,10 @@ def _time_steps(first: str, steps: IntArray, rules: TimeRules, file: str) -> Tex
             message = "has no date such as 2023-01-31 in its name; rename it, or correct time.first"
             raise InputError([Problem(file, message)])
         first = first.replace("*", "-".join(day.groups()))
-    clock = Clock(rules.zone, rules.label, 0)
+    order = rules.month_first
+    if order is None:
+        order = require_month_first([first], f"{file}: time.first")
+    clock = Clock(rules.zone, rules.label, 0, month_first=order)
     first_s = int(clock.guesses(clock.times(pl.Series([first])))[0])
     if first_s < 0:
         message = f"time.first {shown(first)} does not exist in {rules.zone}; correct it"

@@ -28,7 +28,7 @@ from gridpact.energy.tables.row_order import (
     find_mixed_dates,
     rewrite_closing_midnights,
 )
-from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, month_first
+from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, require_month_first
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -66,23 +66,14 @@ def has_month_first(labels: TextColumn, stated: bool | None, file: str) -> bool:
     Raises:
         InputError: the order is not stated, and the dates allow both.
     """
-    order = month_first(labels.texts) if stated is None else stated
-    if order is None:
-        label = next(text for text in (labels[0], *labels.texts) if month_first([text]) is None)
-        first, second = label.replace("-", "/").replace(" ", "/").split("/")[:2]
-        remedy = verbatim('set profiles.dates = "day_first" or "month_first"').in_browser(
-            Message("choose the order of dates under “Reading options”")
-        )
-        message = Message(
-            "{date} can be day {first} of month {second} or day {second} of month {first}, and no "
-            "other row decides it; {remedy}",
-            date=shown(label),
-            first=first,
-            second=second,
-            remedy=remedy,
-        )
-        raise InputError([Problem(file, message)])
-    return order
+    if stated is not None:
+        return stated
+    remedy = verbatim('set profiles.dates = "day_first" or "month_first"').in_browser(
+        Message("choose the order of dates under “Reading options”")
+    )
+    # The first row comes first, so that the message shows it as its example.
+    texts = [labels[0], *labels.texts] if len(labels.codes) else []
+    return require_month_first(texts, file, remedy)
 
 
 class Timeline:

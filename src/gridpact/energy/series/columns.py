@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import polars as pl
 
 from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.core.files import DATA_BYTES_MAX, read_bytes
 from gridpact.core.model.file_notes import FileNotes
 from gridpact.energy.metering.detection.time_axis import list_time_columns
 from gridpact.energy.tables import limits
@@ -32,6 +33,8 @@ if TYPE_CHECKING:
 OPEN_METEO = re.compile("(?i)utc.offset.seconds")
 """The mark of Open-Meteo above a table."""
 _JSON_TABLES = ("data", "records", "history", "hourly", "tmy_hourly", "minutely_15", "daily")
+_JSON_KEYS_MAX = 200
+"""Distinct keys in a JSON file. Each key of a record becomes a column with a cell in every row."""
 _FAULTS_SHOWN = 5
 _COLUMNS_READ = 20
 """Number of leading columns that are read beside the known ones."""
@@ -136,12 +139,11 @@ def read_columns(
         InputError: the file cannot be read, or is JSON of an unknown structure.
     """
     try:
-        limits.check_limit(path.name, path.stat().st_size, limits.BYTES_MAX, "bytes")
         with path.open("rb") as stream:
             # Without byte order marks and zeros, JSON starts alike in UTF-8 and UTF-16.
             head = stream.read(256).translate(None, b"\xef\xbb\xbf\xff\xfe\0")
         if head.lstrip().startswith((b"{", b"[{", b"[\n", b"[\r")):
-            return _read_json(path.name, decode_text(path.read_bytes(), path.name))
+            return _read_json(path.name, decode_text(read_bytes(path, DATA_BYTES_MAX), path.name))
     except (OSError, ValueError) as error:
         raise unreadable_file(path, error) from error
     if path.suffix.lower() == ".zip":
@@ -188,13 +190,32 @@ def _clean(column: pl.Series) -> list[str]:
     return cells.str.replace_all("\u2212", "-").to_list()
 
 
-def _read_json(name: str, text: str) -> Columns:
-    """Read parallel lists (Energy-Charts, Open-Meteo) or a list of records (aWATTar and others)."""
+def _parse_json(name: str, text: str) -> object:
+    """Parse JSON, and stop as soon as it has too many distinct keys."""
+    keys: set[str] = set()
+
+    def count_keys(record: dict[str, object]) -> dict[str, object]:
+        keys.update(record)
+        if len(keys) > _JSON_KEYS_MAX:
+            message = (
+                f"has more than {_JSON_KEYS_MAX} distinct keys; give all records the same keys, "
+                'such as "time" and "value"'
+            )
+            raise InputError([Problem(name, message)])
+        return record
+
     try:
         # Numbers stay text, so that no digit passes through a float.
-        content = json.loads(text, parse_float=str, parse_int=str, parse_constant=str)
+        return json.loads(
+            text, object_hook=count_keys, parse_float=str, parse_int=str, parse_constant=str
+        )
     except (ValueError, RecursionError) as error:
         raise damaged_file(name, "JSON", error) from error
+
+
+def _read_json(name: str, text: str) -> Columns:
+    """Read parallel lists (Energy-Charts, Open-Meteo) or a list of records (aWATTar and others)."""
+    content = _parse_json(name, text)
     top: dict[str, Any] = content if isinstance(content, dict) else {"data": content}
     if isinstance(top.get("outputs"), dict):
         top = top["outputs"]
@@ -204,6 +225,7 @@ def _read_json(name: str, text: str) -> Columns:
     lists = {key: value for key, value in source.items() if isinstance(value, list)}
     if isinstance(records, list) and all(isinstance(record, dict) for record in records):
         keys = dict.fromkeys(key for record in records for key in record)
+        limits.check_limit(name, len(records) * len(keys), limits.JSON_CELLS_MAX, "cells")
         lists = {key: [record.get(key) for record in records] for key in keys}
     lengths = set(map(len, lists.values()))
     if len(lists) < 2 or len(lengths) > 1 or 0 in lengths:

@@ -82,11 +82,8 @@ def read_row_times(columns: Columns, value_column: str, options: TimeOptions) ->
     is_end = not numbered and not options.column and names[-1] in time_axis.END_WORDS
     label = options.label or (IntervalLabel.END if is_end else IntervalLabel.START)
     month_first = False if re.match(r"MTU\b", names[0]) else options.month_first
-    if month_first is None and (month_first := timestamps.month_first(labels.texts)) is None:
-        raise columns.reject(
-            f"has dates such as {shown(labels[0])}, in which day and month could be either "
-            "way round; write them as 2025-06-01"
-        )
+    if month_first is None:
+        month_first = timestamps.require_month_first(labels.texts, columns.file)
     texts = pl.Series(labels.texts).gather(labels.codes)
     if numbered:  # Programs append T00:00Z to a plain date, which states no zone.
         texts = texts.str.replace(r"[ T]\d\d?:.*", "")

@@ -14,6 +14,8 @@ CELLS_MAX = 250_000_000
 """Rows times columns of a CSV or Parquet file."""
 WORKBOOK_CELLS_MAX = 25_000_000
 """Rows times columns up to the last filled cell, added over all sheets."""
+JSON_CELLS_MAX = 25_000_000
+"""Records times their distinct keys in a JSON series."""
 MEMORY_BYTES_MAX = 3 * 2**30
 """Memory of the process that reads workbooks, where even an empty cell takes 32 bytes."""
 LINE_CHARACTERS_MAX = 4_000_000

@@ -14,7 +14,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
+from gridpact.core.text.translation import Message
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables import time_notations
 from gridpact.energy.tables.dictionary_text import split_distinct
@@ -33,7 +35,7 @@ from gridpact.energy.tables.time_notations import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     import polars as pl
 
@@ -118,6 +120,29 @@ def month_first(labels: Iterable[str] | pl.Series) -> bool | None:
         return False
     follows = [(max(days) - min(days)).days < 2 * len(days) for days in (by_day, by_month)]
     return None if follows[0] == follows[1] else follows[1]
+
+
+def require_month_first(
+    labels: Sequence[str] | pl.Series, file: str, remedy: str | Message | None = None
+) -> bool:
+    """Return whether a column's dates have the month first, which holds for all of its rows.
+
+    Raises:
+        InputError: the dates allow both orders. It has the `remedy`, or asks for ISO dates.
+    """
+    if (order := month_first(labels)) is not None:
+        return order
+    label = next(text for text in dict.fromkeys(labels) if month_first([text]) is None)
+    first, second = re.findall(r"\d+", label)[:2]
+    message = Message(
+        "{date} can be day {first} of month {second} or day {second} of month {first}, and no "
+        "other row decides it; {remedy}",
+        date=shown(label),
+        first=first,
+        second=second,
+        remedy=remedy or Message("write the dates like 2025-06-01"),
+    )
+    raise InputError([Problem(file, message)])
 
 
 class Clock:

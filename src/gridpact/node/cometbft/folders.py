@@ -15,7 +15,7 @@ import msgspec
 from nacl.utils import random
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import write_atomically, write_durably
+from gridpact.core.files import read_bytes, write_atomically, write_durably
 from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_json
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.node.cometbft import config
@@ -199,7 +199,7 @@ def read_settings(home: Path) -> NodeSettings:
     """Read `node.json`; raise InputError if it is missing or invalid."""
     path = home / NODE
     try:
-        settings = msgspec.json.decode(path.read_bytes(), type=NodeSettings)
+        settings = msgspec.json.decode(read_bytes(path), type=NodeSettings)
     except (OSError, msgspec.MsgspecError) as error:
         raise InputError(
             [Problem(str(path), f"is not a valid settings file of a validator: {error}")]

@@ -59,7 +59,8 @@ class CometbftValidator(Validator):
         self._home = home
         self._settings = settings = read_settings(home)
         node, keys = config.read_node_id(home), config.read_founder_keys(home)
-        genesis = genesis_from_json(read_text(home / GENESIS).encode(), str(home / GENESIS))
+        stored = read_text(home / GENESIS, bytes_max=None)
+        genesis = genesis_from_json(stored.encode(), str(home / GENESIS))
         self._roster = open_roster(home, settings, genesis)
         self._has_manual_sync = config.is_state_sync_enabled(home)
         config.upgrade_config(home)

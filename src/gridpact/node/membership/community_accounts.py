@@ -11,6 +11,7 @@ from pathlib import Path
 from stdnum import iban
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import read_bytes
 
 COMMUNITY_ACCOUNTS = "community-accounts.txt"
 
@@ -28,7 +29,7 @@ def read_community_accounts(home: Path) -> list[str]:
     """
     path = home / COMMUNITY_ACCOUNTS
     try:
-        lines = path.read_text(encoding="utf-8-sig", errors="replace").splitlines()
+        lines = read_bytes(path).decode("utf-8-sig", "replace").splitlines()
     except FileNotFoundError:
         return []
     except OSError as error:

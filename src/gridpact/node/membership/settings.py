@@ -11,7 +11,7 @@ import msgspec
 from gridpact.consensus.configuration import Faults, next_weights
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import write_atomically
+from gridpact.core.files import read_bytes, write_atomically
 from gridpact.node.p2p import Member
 from gridpact.node.p2p.listen_host import choose_listen_host
 
@@ -112,7 +112,7 @@ def read_settings(home: Path) -> ReplicaSettings:
     """
     path = home / NODE
     try:
-        data = path.read_bytes()
+        data = read_bytes(path)
         document = msgspec.json.decode(data)
     except (OSError, msgspec.MsgspecError, ValueError) as error:
         raise InputError(

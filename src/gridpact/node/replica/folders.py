@@ -10,7 +10,7 @@ import msgspec
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.engines import ENGINES, REPLICA_ENGINES, protocol_of
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import write_durably
+from gridpact.core.files import PROOF_BYTES_MAX, read_bytes, write_durably
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_hash, genesis_to_json
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.rules.genesis import Genesis
@@ -113,10 +113,14 @@ def check_genesis(genesis: Genesis, engine: str) -> None:
     check_voting(genesis, engine, "voting")
 
 
-def read_genesis(path: Path) -> Genesis:
-    """Read a genesis file; raise InputError if it is missing, malformed or its limits too high."""
+def read_genesis(path: Path, bytes_max: int | None = None) -> Genesis:
+    """Read a genesis file; raise InputError if it is missing, malformed or its limits too high.
+
+    A file that a user hands in needs `bytes_max`, whereas a validator's own has no size limit.
+    """
     try:
-        genesis = genesis_from_json(path.read_bytes(), str(path))
+        data = path.read_bytes() if bytes_max is None else read_bytes(path, bytes_max)
+        genesis = genesis_from_json(data, str(path))
     except OSError as error:
         raise InputError([Problem(str(path), f"cannot be read: {error.strerror}")]) from error
     _check_limits(genesis, str(path))
@@ -138,7 +142,9 @@ def trusted_by(home: Path) -> TrustAnchor:
     Raises:
         InputError: `genesis.json`, or a `node.json` that is needed, is missing or invalid.
     """
-    genesis = read_genesis(home if home.is_file() else home / GENESIS)
+    genesis = (
+        read_genesis(home, PROOF_BYTES_MAX) if home.is_file() else read_genesis(home / GENESIS)
+    )
     # A proof must not name its own engine, because others have smaller quorums than PBFT.
     is_alone = genesis.seats and not (home / NODE).exists()
     engine = "pbft" if is_alone else read_settings(home).engine

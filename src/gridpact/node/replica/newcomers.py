@@ -14,7 +14,7 @@ import msgspec
 
 from gridpact.consensus.engines import ENGINES, REPLICA_ENGINES, protocol_of
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import write_atomically, write_durably
+from gridpact.core.files import PROOF_BYTES_MAX, read_bytes, write_atomically, write_durably
 from gridpact.core.log import get_logger
 from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_json
 from gridpact.ledger.rules.genesis import Genesis, Seat
@@ -137,7 +137,7 @@ def make_founder(
     if engine not in REPLICA_ENGINES:
         text = f"{engine!r} is not one of: {', '.join(REPLICA_ENGINES)}"
         raise InputError([Problem("--engine", text)])
-    chain = read_genesis(genesis)
+    chain = read_genesis(genesis, PROOF_BYTES_MAX)
     check_genesis(chain, engine)
     founders = [validator.party for validator in chain.validators]
     if name not in founders:
@@ -159,7 +159,7 @@ def _write_home(
     where = str(home / NODE)
     # Validate with placeholder keys first, so that bad input writes nothing.
     _add_member(own, ReplicaMember(name, host, port, "", "0" * 64), where)
-    chain = genesis_hash(read_genesis(genesis))
+    chain = genesis_hash(read_genesis(genesis, PROOF_BYTES_MAX))
     member = make_keys(home, settings.engine, chain, name, host, port)
     write_durably(home / GENESIS, genesis.read_bytes())
     write_settings(home, _add_member(own, member, where))
@@ -174,7 +174,7 @@ def write_member(path: Path, member: ReplicaMember) -> None:
 def read_member(path: Path) -> ReplicaMember:
     """Read a file written by `write_member`; raise InputError if it is invalid."""
     try:
-        return msgspec.json.decode(path.read_bytes(), type=ReplicaMember)
+        return msgspec.json.decode(read_bytes(path), type=ReplicaMember)
     except (OSError, msgspec.MsgspecError, UnicodeDecodeError) as error:
         text = f"is not a newcomer's file: {error}; `gridpact validator join` writes such a file"
         raise InputError([Problem(str(path), text)]) from error

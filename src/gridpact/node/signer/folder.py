@@ -15,7 +15,7 @@ import msgspec
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.protocol import Position
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import OWNER_ONLY, write_atomically
+from gridpact.core.files import OWNER_ONLY, read_bytes, write_atomically
 from gridpact.node.signer.cometbft_signer import CometbftPosition
 from gridpact.node.signer.keyfile import (
     Effort,
@@ -120,7 +120,7 @@ def read_settings(folder: Path) -> Settings:
     """Read `signer.json`; raise InputError if it is missing or invalid."""
     path = folder / SETTINGS
     try:
-        settings = msgspec.json.decode(path.read_bytes(), type=Settings)
+        settings = msgspec.json.decode(read_bytes(path), type=Settings)
     except (OSError, msgspec.MsgspecError) as error:
         raise InputError(
             [Problem(str(path), f"is not a valid settings file of a signer: {error}")]

@@ -29,7 +29,7 @@ from nacl.secret import SecretBox
 from nacl.utils import random
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import OWNER_ONLY, write_atomically
+from gridpact.core.files import OWNER_ONLY, TEXT_BYTES_MAX, read_bytes, too_large, write_atomically
 from gridpact.node.engine.signature_worker import verify_signature
 
 PASSPHRASE = "GRIDPACT_PASSPHRASE"  # noqa: S105 (the name of a variable)
@@ -196,7 +196,7 @@ def find_passphrase(
 def read_credential() -> bytes | None:
     """Return the passphrase that systemd has decrypted for this service, if there is one."""
     folder = os.environ.get("CREDENTIALS_DIRECTORY")
-    return path.read_bytes() if folder and (path := Path(folder, CREDENTIAL)).is_file() else None
+    return read_bytes(path) if folder and (path := Path(folder, CREDENTIAL)).is_file() else None
 
 
 def change_passphrase(
@@ -303,7 +303,10 @@ def _read_private(path: Path) -> bytes:
                 raise _key_error(
                     path, f"mode {mode:03o} lets others read it; chmod 600 {path.name}"
                 )
-            return file.read()
+            # Read the very file whose mode was checked, and not its path again.
+            if len(data := file.read(TEXT_BYTES_MAX + 1)) > TEXT_BYTES_MAX:
+                raise too_large(str(path), TEXT_BYTES_MAX)
+            return data
     except OSError as error:
         raise _key_error(path, f"cannot be read: {error.strerror}") from error
 

@@ -6,11 +6,11 @@ Overrides apply to the parsed content; the file itself is not changed.
 from __future__ import annotations
 
 import re
-import tomllib
 from copy import deepcopy
 from typing import TYPE_CHECKING, Any
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.toml_text import parse_toml
 from gridpact.energy.tables.toml_table import short_name
 
 if TYPE_CHECKING:
@@ -34,8 +34,8 @@ def values_from(text: str) -> Iterator[object]:
     ([1, 2, 3, 7], [{'capacity_wh': 5000, 'charge_w': 2500}, {}])
     """
     try:
-        yield from tomllib.loads(f"values = [{text}]")["values"]
-    except tomllib.TOMLDecodeError:
+        yield from parse_toml(f"values = [{text}]")["values"]
+    except ValueError:
         parts = text.split(",")
     else:
         return
@@ -44,8 +44,8 @@ def values_from(text: str) -> Iterator[object]:
             yield from range(int(span[1]), int(span[2]) + 1)
             continue
         try:
-            yield tomllib.loads(f"value = {part}")["value"]
-        except tomllib.TOMLDecodeError:
+            yield parse_toml(f"value = {part}")["value"]
+        except ValueError:
             yield part
 
 

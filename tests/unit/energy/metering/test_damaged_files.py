@@ -114,5 +114,5 @@ def test_a_file_that_is_no_scenario_by_its_size_is_refused_at_once(tmp_path):
     path = tmp_path / "meters.toml"
     with path.open("wb") as file:
         file.truncate(2**24 + 1)
-    with pytest.raises(InputError, match=r"16,777,217 bytes; allowed: 16,777,216"):
+    with pytest.raises(InputError, match="16,777,216 bytes"):
         load_scenario(path)

@@ -251,7 +251,7 @@ REJECTED = {
     "several areas": entsoe_new(ROWS).replace("BZN|AT", "BZN|NL", 1),
     "time_zone": spreadsheet(ROWS),
     "column": "time,a,b\n2025-06-01T00:00Z,1,2\n2025-06-01T01:00Z,1,2\n",
-    "either way round": "time (UTC),price\n03/04/2025 00:00,1\n03/04/2025 01:00,2\n",
+    "no other row decides": "time (UTC),price\n03/04/2025 00:00,1\n03/04/2025 01:00,2\n",
     "decimals or thousands": "time;price\n2025-06-01T00:00Z;1,234\n2025-06-01T01:00Z;2,345\n",
     "only the ends": plain(ROWS).replace("time", "period_end"),
     "does not exist": entsoe_old(DAYS["spring"]).replace('"",""', '"1","EUR"'),

@@ -31,6 +31,7 @@ from gridpact.apps.api.training.encoding import (
 )
 from gridpact.apps.api.training.episode import Episode
 from gridpact.apps.api.training.steering import Decisions, ReplayAgents
+from gridpact.core.arguments import list_items
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder
 from gridpact.core.units import NANO_PER_CURRENCY
@@ -71,8 +72,9 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
         steer_devices: bool = False,
     ) -> None:
         rows = {member.participant_id: row for row, member in enumerate(scenario.members)}
-        names = rows if members is None else members
-        self.possible_agents = list(dict.fromkeys([names] if isinstance(names, str) else names))
+        members = [members] if isinstance(members, str) else members
+        names = rows if members is None else list_items("members", members)
+        self.possible_agents = list(dict.fromkeys(names))
         problems = list_unsupported(scenario) + [
             Problem("members", f"{name!r} is not in the scenario{closest(str(name), rows)}")
             for name in self.possible_agents
@@ -80,7 +82,7 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
         ]
         if not self.possible_agents:
             problems.append(Problem("members", "the list is empty; name at least one member"))
-        chosen = range(scenario.days) if days is None else days
+        chosen = range(scenario.days) if days is None else list_items("days", days)
         numbers = {number_day(scenario, day, "days") for day in chosen}
         if not isinstance(episode_days, int) or not 1 <= episode_days <= scenario.days:  # type: ignore[redundant-expr]
             text = f"{episode_days!r} is not a number of days from 1 to {scenario.days}"

@@ -12,13 +12,12 @@ from gridpact.apps.cli.output import file_bytes, progress_bar
 from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder
 from gridpact.apps.cli.proofs.exact_text import money
 from gridpact.apps.cli.proofs.report_copies import find_copies, remove_from
-from gridpact.core.files import OWNER_ONLY
+from gridpact.core.files import OWNER_ONLY, PROOF_BYTES_MAX
 from gridpact.core.output_files import replace_file, write_output
 
 if TYPE_CHECKING:
     from gridpact.ledger.rules.genesis import Genesis
 
-LARGEST_GENESIS_BYTES = 2**26
 
 ParticipantArgument = Annotated[str, typer.Argument(help="Id of the participant.")]
 
@@ -183,4 +182,4 @@ def restore(
 def _genesis_of(path: Path) -> Genesis:
     from gridpact.ledger.app.genesis_files import genesis_from_json
 
-    return genesis_from_json(file_bytes(path, LARGEST_GENESIS_BYTES), str(path))
+    return genesis_from_json(file_bytes(path, PROOF_BYTES_MAX), str(path))

@@ -12,11 +12,11 @@ import typer
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_BAD_INPUT, EXIT_FAILED_CHECK, file_bytes, print_json
 from gridpact.core.errors import InputError, Problem, hash_from
+from gridpact.core.files import PROOF_BYTES_MAX
 
 if TYPE_CHECKING:
     from gridpact.ledger.kernel.blocks import Record
 
-LARGEST_PROOF_BYTES = 2**26
 DECISION = b'"gridpact-decision"'
 """Marker at the start of files written by `ledger prove --decision`."""
 ANCHORED = b'"gridpact-anchored"'
@@ -92,7 +92,7 @@ def verify(
         raise InputError([Problem("verify", text)])
     if community and not parent:
         raise InputError([Problem("--community", "is a name on a parent chain; add --parent")])
-    data = file_bytes(proof, LARGEST_PROOF_BYTES)
+    data = file_bytes(proof, PROOF_BYTES_MAX)
     if _PICTURE.match(data):
         text = "is a picture, which has no data to check; give the PDF as the community sent it"
         raise InputError([Problem(str(proof), text)])

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from gridpact.apps.cli.output import program
 from gridpact.core.errors import InputError, Problem, StoreError
-from gridpact.core.files import write_atomically
+from gridpact.core.files import read_bytes, write_atomically
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.catalogue import dump_profile, load_profile
 from gridpact.energy.metering.detection.answer_scope import select_options, split_settings
@@ -199,8 +199,8 @@ def remove_drafts(folder: Path) -> None:
 
 def is_unchanged_draft(path: Path) -> bool:
     """Test whether a file is a draft just as `init` wrote it."""
-    with suppress(OSError, ValueError):
-        text, _, seal = path.read_bytes().decode().rpartition(f"\n{_SEAL}")
+    with suppress(OSError, ValueError, InputError):
+        text, _, seal = read_bytes(path).decode().rpartition(f"\n{_SEAL}")
         return seal == f"{_hash(text)}\n" and not path.is_symlink()
     return False
 

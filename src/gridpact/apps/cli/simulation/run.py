@@ -13,7 +13,7 @@ import typer
 from gridpact.apps.cli.jit_notice import announce_compilation
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import choose_numbered_folder, print_json, program, trading_display
-from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES
+from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES, check_engine
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.registry import MARKETS
@@ -24,8 +24,6 @@ if TYPE_CHECKING:
 
 LONG_RUN = 40_000
 """Members times slots from which a run on a ledger takes about a minute."""
-VALIDATORS_MAX = 16
-"""Maximum number of validator processes on one machine."""
 
 
 def run(
@@ -133,14 +131,10 @@ def _suggest_sweep(path: Path, chosen: Scenario, overrides: dict[str, int | str 
 
 
 def _check_engine(engine: str, validators: int | None) -> list[Problem]:
-    if engine not in ENGINES:
-        return [Problem("--engine", f"{engine!r} is not one of: {', '.join(ENGINES)}")]
-    if validators is None:
-        return []
-    most = VALIDATORS_MAX if engine in NETWORK_ENGINES else 1
-    if not 1 <= validators <= most:
-        return [Problem("--validators", f"{validators} is not in 1..{most} for {engine}")]
-    return []
+    # Python ignores the number on other engines, so that a loop over engines can pass one value.
+    if engine in ENGINES and engine not in NETWORK_ENGINES and validators not in {None, 1}:
+        return [Problem("--validators", f"{validators} is not in 1..1 for {engine}")]
+    return check_engine(engine, validators, "--")
 
 
 def _choose_folder(out: Path | None, name: str, replace: bool) -> Path:

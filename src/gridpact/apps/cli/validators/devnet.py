@@ -12,7 +12,7 @@ import typer
 
 from gridpact.apps.cli.output import print_json
 from gridpact.apps.cli.validators.chains import COMMAND, chains_of, run_chains, run_networks
-from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES, REPLICA_ENGINES
+from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES, REPLICA_ENGINES, VALIDATORS_MAX
 from gridpact.core.errors import GridpactError, InputError, Problem, install
 from gridpact.core.output_files import is_unused, record_outputs, replace_output
 
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 ENGINE = "raft"
 VALIDATORS = 3
 """Default number of validators in a new network."""
-VALIDATORS_MAX = 16
 BUILT_IN = "built-in"
 """Value of `--trade` that selects the built-in scenario."""
 REFRESH_S = 1.0

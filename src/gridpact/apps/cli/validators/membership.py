@@ -9,6 +9,7 @@ import typer
 
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import PROOF_BYTES_MAX
 from gridpact.core.output_files import replace_file
 
 ENGINE = "pbft"
@@ -54,7 +55,7 @@ def join(
     from gridpact.node.replica.folders import read_genesis
 
     source = genesis or (like and like / GENESIS)
-    if source and read_genesis(source).seats:
+    if source and read_genesis(source, PROOF_BYTES_MAX).seats:
         text = (
             "belongs to a network that admits validators by proposal; "
             "use `gridpact community candidate` and `gridpact community join`"

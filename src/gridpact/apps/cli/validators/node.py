@@ -17,6 +17,7 @@ from gridpact.apps.cli.output import print_json
 from gridpact.apps.cli.proofs.statement_text import plain
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import read_bytes
 
 if TYPE_CHECKING:
     from gridpact.node.rpc import RemoteEngine
@@ -288,7 +289,7 @@ def accept(
     from gridpact.node.signer import Rotation
 
     try:
-        rotation = msgspec.json.decode(statement.read_bytes(), type=Rotation)
+        rotation = msgspec.json.decode(read_bytes(statement), type=Rotation)
     except (OSError, msgspec.MsgspecError) as error:
         raise InputError(
             [Problem(str(statement), f"is not a key rotation statement: {error}")]

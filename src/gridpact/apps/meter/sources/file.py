@@ -13,7 +13,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.apps.meter.broker import Broker
-from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
+from gridpact.apps.meter.messages import MAX_JSON_BYTES, RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.source import SourceError
 
@@ -35,10 +35,13 @@ class File(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
             with _open_at_end(path) as file:
                 rest = b""
                 while True:
-                    *lines, rest = (rest + file.read()).split(b"\n")
+                    chunk = file.read(MAX_JSON_BYTES)
+                    *lines, rest = (rest + chunk).split(b"\n")
                     for line in lines:
                         yield finder.find(_convert_to_json(line))
-                    await asyncio.sleep(self.every_s)
+                    if len(rest) > MAX_JSON_BYTES:
+                        raise SourceError(f"{path} has a line of over {MAX_JSON_BYTES:,} bytes")
+                    await asyncio.sleep(0 if len(chunk) == MAX_JSON_BYTES else self.every_s)
                     if _is_replaced(file, path):
                         raise SourceError(f"{path} was replaced")
         except OSError as error:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import sqlite3
-import tomllib
 from collections.abc import Callable
 from contextlib import closing, suppress
 from pathlib import Path
@@ -30,6 +29,7 @@ from gridpact.community.settings import PROFILE_FILE
 from gridpact.community.views.backups.office_copy import format_time, is_outgoing, open_store
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import temporary_folder, walk_files, written_aside
+from gridpact.core.toml_text import parse_toml
 from gridpact.node.office_copy.encryption import DamagedCopyError, read_copy
 from gridpact.node.office_copy.heads import Head, SignedHead
 from gridpact.node.office_copy.store import CopyStore
@@ -185,7 +185,7 @@ def _is_damaged(folder: Path, name: str) -> bool:
             with path.open("rb") as file:
                 return file.read(4) != b"%PDF"
         if name in {SETTINGS, PROFILE_FILE}:
-            tomllib.loads(path.read_text("utf-8-sig"))
+            parse_toml(path.read_text("utf-8-sig"))
         elif name.endswith(".json") and not name.startswith("inbox/"):
             json.loads(path.read_bytes())
     except (ValueError, RecursionError):

@@ -23,7 +23,7 @@ from gridpact.community.readings.updates import plan_reports
 from gridpact.community.settings import Settings, read_settings
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import write_atomically
+from gridpact.core.files import read_bytes, write_atomically
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import SigningKey
 
@@ -44,7 +44,7 @@ class SettingsText(NamedTuple):
 
 def read_settings_text(folder: Path) -> SettingsText:
     """Read a community's settings file."""
-    data = (folder / SETTINGS).read_bytes()
+    data = read_bytes(folder / SETTINGS)
     return SettingsText(data.decode("utf-8-sig").replace("\r\n", "\n"), sha256(data).hex())
 
 

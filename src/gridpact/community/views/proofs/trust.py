@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.views.proofs.issued import DocumentClaim, Status, ask_partner
 from gridpact.core.errors import GridpactError
+from gridpact.core.files import PROOF_BYTES_MAX
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel.proofs import ProofError
 from gridpact.node.membership.layout import GENESIS, LEDGER
@@ -79,7 +80,7 @@ def confirm_block(
     """
     has_ledger = (home / LEDGER).is_dir()
     folder = home / LEDGER if has_ledger else home
-    genesis = read_genesis(folder if folder.is_file() else folder / GENESIS)
+    genesis = read_genesis(folder if folder.is_file() else folder / GENESIS, PROOF_BYTES_MAX)
     is_same_chain = record.genesis == genesis_hash(genesis)
     if has_ledger:
         # A commit proof fills the gap below a snapshot, whose state still has the issued totals.

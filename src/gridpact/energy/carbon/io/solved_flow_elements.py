@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.core.files import DATA_BYTES_MAX, read_bytes, read_lines
 from gridpact.core.model.carbon import FlowNetwork, FlowToTrace, LoadKind, SolvedFlow, SourceKind
 from gridpact.energy.carbon import FACTORS, CoalCurve, MeterPolicy, Store, metered
 from gridpact.energy.carbon.checks import T_PER_MWH_MAX
@@ -95,8 +96,7 @@ def read_object(path: Path, *, first_line: bool = False) -> dict[str, object]:
     """
     where = f"{path.name}:1" if first_line else path.name
     try:
-        with path.open("rb") as file:
-            text = file.readline() if first_line else file.read()
+        text = next(read_lines(path), b"") if first_line else read_bytes(path, DATA_BYTES_MAX)
         values = json.loads(text.decode("utf-8-sig"))
     except OSError as error:
         message = f"cannot be read: {error.strerror or error}; check the path"

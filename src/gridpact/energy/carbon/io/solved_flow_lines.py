@@ -14,6 +14,7 @@ import msgspec
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.files import read_lines
 from gridpact.core.model.carbon import FlowToTrace
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.carbon.checks import T_PER_MWH_MAX, start_text
@@ -109,16 +110,14 @@ class SolvedFlowLines:
 
     def _read_lines(self) -> Iterator[tuple[int, _Snapshot]]:
         decoder = msgspec.json.Decoder(_Snapshot)
-        with self.path.open("rb") as file:
-            next(file)
-            for line, text in enumerate(file, start=2):
-                if not text.strip():
-                    continue
-                try:
-                    yield line, decoder.decode(text)
-                except (msgspec.DecodeError, RecursionError) as error:
-                    message = f"is not a snapshot: {error}; see docs/reference/carbon.md"
-                    raise InputError([Problem(f"{self.path.name}:{line}", message)]) from error
+        for line, text in enumerate(read_lines(self.path), start=1):
+            if line == 1 or not text.strip():
+                continue
+            try:
+                yield line, decoder.decode(text)
+            except (msgspec.DecodeError, RecursionError) as error:
+                message = f"is not a snapshot: {error}; see docs/reference/carbon.md"
+                raise InputError([Problem(f"{self.path.name}:{line}", message)]) from error
 
     @property
     def _ids(self) -> dict[str, tuple[str, tuple[str, ...]]]:

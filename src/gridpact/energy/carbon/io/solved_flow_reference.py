@@ -36,6 +36,7 @@ from gridpact.energy.carbon.io.solved_flow_elements import POLICIES
 from gridpact.energy.carbon.io.solved_flow_grid import flow_to_trace, solve_nominal
 from gridpact.energy.carbon.io.solved_flow_lines import SUFFIX, open_solved_flow_lines
 from gridpact.energy.tables.instants import INSTANT_RULE, instant_s
+from gridpact.energy.tables.limits import BYTES_MAX
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import SolvedFlow
@@ -215,7 +216,7 @@ def _read_stored_results(
     form, _, file = reference.partition(":")
     if form != "pandapower" or not any("not supported" in p.message for p in error.problems):
         raise error
-    results = read_results(read_text(Path(file.strip())), reference, policy)
+    results = read_results(read_text(Path(file.strip()), BYTES_MAX), reference, policy)
     if results is None:
         hint = Problem(reference, f"has no results, which could be traced instead; {REMEDY}")
         raise InputError([*error.problems, hint]) from error

@@ -13,7 +13,7 @@ from gridpact.core.units import QUANTITY_MAX, WH_PER_KWH
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
-from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
+from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, require_month_first
 from gridpact.markets.bilateral.rules import price_band
 from gridpact.markets.order_book.io import ENERGY, PRICE
 
@@ -57,8 +57,10 @@ def read_contracts(path: Path, tariff: SlotTariff, zone: tzinfo) -> list[FileCon
     problem_log = ProblemLog(path.name, table.row_term)
     texts = [*NAMES, *([NUMBER] if table.column_index(NUMBER) >= 0 else [])]
     frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], problem_log)
-    rows = _Rows(problem_log, texts, columns, tariff, zone)
-    times = rows.clock.times(frame["0"]).tolist()
+    month_first = require_month_first(frame["0"], path.name)
+    clock = Clock(zone, IntervalLabel.START, INTERVAL_S, month_first=month_first)
+    rows = _Rows(problem_log, texts, columns, tariff, zone, clock)
+    times = clock.times(frame["0"]).tolist()
     contracts = [
         rows.read(line, time_s, [text.strip() for text in fields])
         for time_s, (line, *fields) in zip(times, frame.iter_rows(), strict=True)
@@ -81,11 +83,12 @@ class _Rows(RowReader):
         columns: Mapping[str, tuple[str, int]],
         tariff: SlotTariff,
         zone: tzinfo,
+        clock: Clock,
     ) -> None:
         super().__init__(problem_log, columns)
         self._texts, self._prices = texts, price_band(tariff)
         self._zone = zone
-        self.clock = Clock(zone, IntervalLabel.START, INTERVAL_S)
+        self._clock = clock
         self._lines: dict[tuple[object, ...], int] = {}
         """First line of each distinct set of terms, to detect duplicates."""
 
@@ -131,7 +134,7 @@ class _Rows(RowReader):
         if mark == NOT_A_TIME:
             self.note(line, f"start {shown(label)} is not a valid time; write 2024-06-01 00:15")
             return 0
-        instants, _ = self.clock.candidates(mark, INTERVAL_S)
+        instants, _ = self._clock.candidates(mark, INTERVAL_S)
         if len(instants) == 1:
             return instants[0]
         if instants:

@@ -18,7 +18,7 @@ from gridpact.core.units import QUANTITY_MAX, money_nano
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import filled_rows, number_columns
-from gridpact.energy.tables.timestamps import Clock
+from gridpact.energy.tables.timestamps import Clock, require_month_first
 from gridpact.markets.blocks.clearing import Block, Choice, Day
 from gridpact.markets.blocks.ladder import Ladder, SlotQuote
 from gridpact.markets.order_book.io import ENERGY, PRICE, OrderReader, slot_name
@@ -88,7 +88,8 @@ def read_day(path: Path) -> FileDay:
             problem_log.note_file(f"column {shown(name)} is not known{closest(name, absent)}")
     frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], problem_log)
     rows = _Rows(problem_log, columns)
-    times = Clock(UTC, IntervalLabel.START, 0).times(frame["1"]).tolist()
+    month_first = require_month_first(frame["1"], path.name)
+    times = Clock(UTC, IntervalLabel.START, 0, month_first=month_first).times(frame["1"]).tolist()
     names = (*texts, *columns)
     orders = [
         rows.read(line, time_s, dict(zip(names, (text.strip() for text in fields), strict=True)))

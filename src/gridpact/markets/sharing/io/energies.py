@@ -23,7 +23,7 @@ from gridpact.energy.tables.header import normalise_name
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import Forms, filled_rows, number_columns
-from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
+from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, require_month_first
 
 if TYPE_CHECKING:
     import polars as pl
@@ -89,7 +89,9 @@ def read_energies(
     frame = filled_rows(table, names, problem_log)
     if not frame.height:
         raise InputError([Problem(path.name, "has no rows; give one for each interval and meter")])
-    reader = _Reader(problem_log, zone, columns)
+    month_first = require_month_first(frame["0"], path.name)
+    clock = Clock(zone, IntervalLabel.START, INTERVAL_S, month_first=month_first)
+    reader = _Reader(problem_log, clock, columns)
     rows = reader.read(frame)
     if problem_log.count:
         raise InputError(problem_log.problems())
@@ -116,10 +118,10 @@ class _Reader:
     """Parses the rows of an energy file, and arranges them in arrays by interval and meter."""
 
     def __init__(
-        self, problem_log: ProblemLog, zone: tzinfo, columns: Mapping[str, tuple[str, int]]
+        self, problem_log: ProblemLog, clock: Clock, columns: Mapping[str, tuple[str, int]]
     ) -> None:
         self._complaints, self._columns = problem_log, columns
-        self._clock = Clock(zone, IntervalLabel.START, INTERVAL_S)
+        self._clock = clock
         self._labels: dict[int, str] = {}
 
     def read(self, frame: pl.DataFrame) -> _Rows:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.apps.cli.office.commands import ask
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import TEXT_BYTES_MAX
 
 if TYPE_CHECKING:
     from gridpact.community.backups.targets.types import Target
@@ -42,7 +43,7 @@ def read_target(address: str) -> Target:
 def read_recovery_code() -> str:
     """Ask for the recovery code, or read it from standard input if that is no terminal."""
     # A prompt would read from the terminal even if a pipe has the code.
-    code = ask("Recovery code: ") if sys.stdin.isatty() else sys.stdin.readline()
+    code = ask("Recovery code: ") if sys.stdin.isatty() else sys.stdin.readline(TEXT_BYTES_MAX)
     if not code.strip():
         text = "is missing; enter it at a terminal, or give it on standard input"
         raise InputError([Problem("recovery code", text)])

@@ -11,6 +11,7 @@ import typer
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.apps.server import MANAGED
+from gridpact.core.files import PROOF_BYTES_MAX
 
 
 def candidate(
@@ -85,7 +86,7 @@ def join(
     if (folder / CANDIDATE).is_file() and not (folder / GENESIS).exists():
         _reject_derived_genesis(read_candidate(folder / CANDIDATE).name, genesis)
     is_founder = join_network(folder, genesis, like)
-    network = read_genesis(genesis)
+    network = read_genesis(genesis, PROOF_BYTES_MAX)
     chain = genesis_hash(network).hex()
     if as_json:
         # A proposal may have changed the policy by the time that a newcomer joins.
@@ -124,7 +125,7 @@ def _reject_derived_genesis(name: str, path: Path) -> None:
     from gridpact.ledger.policy.moves import is_agreed_successor
     from gridpact.node.replica.folders import read_genesis
 
-    genesis = read_genesis(path)
+    genesis = read_genesis(path, PROOF_BYTES_MAX)
     if is_agreed_successor(genesis) and any(seat.name == name for seat in genesis.seats):
         text = (
             f"claims that {name} has voted for a move, but this folder has never joined a network; "

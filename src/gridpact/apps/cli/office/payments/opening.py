@@ -11,7 +11,8 @@ import typer
 from gridpact.apps.cli.office.commands import Folder, Passphrase
 from gridpact.apps.cli.office.runner import Accept, Runner
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import print_json
+from gridpact.apps.cli.output import file_bytes, print_json
+from gridpact.core.files import TEXT_BYTES_MAX
 
 _SHARE_VERBS = {"new": "subscribes", "earlier": "has paid in", "repaid": "is repaid"}
 
@@ -58,7 +59,7 @@ def opening(
     from gridpact.energy.tables.dialect import decode_text
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
-    text = decode_text(table.read_bytes(), table.name)
+    text = decode_text(file_bytes(table, TEXT_BYTES_MAX), table.name)
     accounts, text = ({}, text) if shares else split_account_lines(runner.office, text)
     of_accounts = SetAccountBalances(accounts, day.date())
     of_members = SetOpeningBalances(text, day.date())

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tomllib
 from typing import Any
 
 import msgspec
@@ -31,6 +30,7 @@ from gridpact.community.office import Office
 from gridpact.core.errors import InputError
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Message
+from gridpact.core.toml_text import parse_toml
 from gridpact.operations.agents.instructions import Cents, Instructions, list_keys_of_type
 
 
@@ -104,8 +104,8 @@ def _read_table(form: Form, schema: type[Instructions]) -> dict[str, Any]:
     """Read a request that replaces all instructions: switches, net prices, and TOML in `more`."""
     table: dict[str, Any] = {}
     try:
-        table = tomllib.loads(form.read_text("more", max_length=20_000, multiline=True))
-    except (ValueError, RecursionError) as error:
+        table = parse_toml(form.read_text("more", max_length=20_000, multiline=True))
+    except ValueError as error:
         form.problems.append(Message("This is not valid TOML: {reason}", reason=str(error)))
     numbers = {*list_keys_of_type(schema, Cents), "annual_kwh", "plant_kw"}
     for key, default in msgspec.to_builtins(schema()).items():

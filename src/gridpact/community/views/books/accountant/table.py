@@ -6,7 +6,6 @@ Source: [DATEVKEYS] and [BMD] for the keys, and [CHARTS] for the included tables
 from __future__ import annotations
 
 import re
-import tomllib
 from difflib import get_close_matches
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
@@ -19,6 +18,7 @@ from gridpact.community.views.books.accountant.bookings import VAT_ACCOUNTS, Kin
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import read_text
 from gridpact.core.text.translation import Message
+from gridpact.core.toml_text import parse_toml
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -158,8 +158,8 @@ def parse_table(text: str, program: str) -> DatevTable | BmdTable:
     """
     name = f"{FOLDER}/{program}.toml"
     try:
-        table: DatevTable | BmdTable = msgspec.convert(tomllib.loads(text), _TABLES[program])
-    except (ValueError, RecursionError, msgspec.ValidationError) as error:
+        table: DatevTable | BmdTable = msgspec.convert(parse_toml(text), _TABLES[program])
+    except (ValueError, msgspec.ValidationError) as error:
         message = Message(
             "{error}. Correct this entry, or start again from an included table.",
             error=str(error).replace("$.", ""),
