@@ -79,7 +79,7 @@ def test_the_paired_run_equals_the_studys_day_without_a_market(generators: int) 
     trading, alone = (
         accounts_of(run_scenario(scenario, Path(), engine=MEMORY)) for scenario in scenarios
     )
-    paired_nano = [account.baseline_nano for account in trading]
+    paired_nano = [account.baseline_nano + account.final_energy_nano for account in trading]
     assert paired_nano == [account.total_nano for account in alone]
 
 

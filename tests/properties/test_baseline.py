@@ -1,4 +1,4 @@
-"""Each reported gain equals the difference between two independent runs.
+"""Each reported gain equals the difference of two independent runs, in bills and final energy.
 
 The second run is a complete one on a ledger, in an auction whose network fee forbids all trade. It
 takes only each home's choice of controller from the paired run.
@@ -121,13 +121,31 @@ def by_member(result, column):
     return dict(result.members.select("participant", column).iter_rows())
 
 
+def value_final_energy(market, alone):
+    """Return by member the value of the energy left beyond the other run's, at 0.20 EUR/kWh."""
+    values_nano = dict.fromkeys(market.members["participant"], 0)
+    for sign, run in ((1, market), (-1, alone)):
+        for home in run.result.homes:
+            left_wh = home.stored_left_wh - home.unfinished_wh
+            values_nano[home.participant_id] += sign * left_wh * 200_000
+    return values_nano
+
+
 def check_gains(market, alone):
     """Assert that every figure of a run on its paired run is that of the independent run."""
     with_nano, without_nano = by_member(market, "total_nano"), by_member(alone, "total_nano")
-    gains_nano = {name: with_nano[name] - without_nano[name] for name in with_nano}
+    final_nano = value_final_energy(market, alone)
+    gains_nano = {
+        name: with_nano[name] - without_nano[name] + final_nano[name] for name in with_nano
+    }
+    assert by_member(market, "final_energy_nano") == final_nano
     assert by_member(market, "difference_nano") == gains_nano
     assert market_report(market.result).gains_nano() == gains_nano
+    is_last_day = market.bills["billing_day"] == market.bills["billing_day"].max()
     daily_nano = alone.bills["to_pay_nano"] - market.bills["to_pay_nano"]
+    daily_nano += is_last_day * pl.Series(
+        [final_nano[name] for name in market.bills["participant"]]
+    )
     assert market.bills["difference_nano"].to_list() == daily_nano.to_list()
     assert by_member(market, "spilled_without_market_wh") == by_member(alone, "spilled_wh")
     assert market.members["spilled_wh"].sum() == market.slots["spilled_wh"].sum()
@@ -312,12 +330,13 @@ def test_nobody_trades_or_runs_devices_outside_its_membership(mechanism, tmp_pat
     if mechanism == "auction":
         alone = run_without_market(street, market)
         with_nano, without_nano = by_member(market, "total_nano"), by_member(alone, "total_nano")
-        gains_nano = {name: with_nano[name] - without_nano[name] for name in with_nano}
+        final_nano = value_final_energy(market, alone)
+        gains_nano = {n: with_nano[n] - without_nano[n] + final_nano[n] for n in with_nano}
         assert by_member(market, "difference_nano") == gains_nano
         assert run_study(scenario).accounts == summarize_run(market.result).accounts
 
 
-def test_a_different_final_charge_is_reported(tmp_path):
+def test_a_different_final_charge_is_priced_and_reported(tmp_path):
     street = draw_street(tmp_path, 1, Planning.LOCAL_MARKET)
     street["participant"][1]["battery"] = BATTERY | {"charge_w": 9_000}
     # In the evening, neighbours pay more than the energy is worth at the end.
@@ -335,4 +354,9 @@ def test_a_different_final_charge_is_reported(tmp_path):
     assert run_json(result, None)["baseline"]["stored_left_wh"] == own.stored_left_wh
     fact = collect_baseline_facts(result)["Still stored"]
     assert fact in MemberPages(result).page("battery")
-    assert market_day(summarize_run(result), "auction").unpriced
+    retail_micro = (7 * 320_000 + 900_000) // 8
+    value_nano = by_member(market, "final_energy_nano")["battery"]
+    assert value_nano == more_wh * (retail_micro + 80_000) // 2 < 0
+    total_nano = market.members["final_energy_nano"].sum()
+    assert run_json(result, None)["baseline"]["final_energy_nano"] == total_nano
+    assert market_day(summarize_run(result), "auction").final_energy_nano == total_nano

@@ -168,6 +168,7 @@ def test_total_without_the_market_equals_that_of_an_independent_run(seed):
     study = run_study(scenario)
     scenario = set_plannings(scenario, study.homes_without_market)
     alone = run_study(replace(scenario, profiles=profiles, settlement=Settlement.METERED))
-    assert [(a.baseline_nano, a.capacity_without_market_nano) for a in study.accounts] == [
-        (a.total_nano, a.capacity_nano) for a in alone.accounts
-    ]
+    assert [
+        (a.baseline_nano + a.final_energy_nano, a.capacity_without_market_nano)
+        for a in study.accounts
+    ] == [(a.total_nano, a.capacity_nano) for a in alone.accounts]

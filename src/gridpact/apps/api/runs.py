@@ -241,6 +241,7 @@ def _read(
         made: Scenario = load(MARKETS[market].scenarios)(source, days)
         return made
     base = builtin_scenario() if source is None else load_scenario(source, seed=seed)
+    base = dataclasses.replace(base, argument=str(source or ""))
     return base if market is None else in_market(base, market)
 
 

@@ -33,9 +33,8 @@ from gridpact.simulation.comparison.statistics import (
     describe_gains,
 )
 from gridpact.simulation.reports.baseline import (
+    PAIRED_COLUMNS,
     RESERVE_TOLERANCE_WH,
-    RESERVES,
-    UNMET_NEEDS,
     UNPRICED,
 )
 
@@ -93,7 +92,8 @@ class SweepGains:
         if markets and self._changes_baseline(markets):
             notes.append(
                 "The markets are not compared on equal terms: even without trading, their bills "
-                f"differ (without_market_nano in the table of runs). {UNEQUAL_TERMS}"
+                f"differ (without_market_nano plus final_energy_nano in the table of runs). "
+                f"{UNEQUAL_TERMS}"
             )
         if changing := [field for field in settings if self._changes_baseline([field])]:
             notes.append(
@@ -106,7 +106,9 @@ class SweepGains:
     def _changes_baseline(self, fields: Sequence[str]) -> bool:
         """Return whether runs that differ only in these fields have different baselines."""
         others = [field for field in self.fields if field not in fields]
-        totals = pl.col("without_market_nano").drop_nulls().n_unique()
+        # The value of the final energy depends on the market, and is on no bill of the paired run.
+        bills = pl.col("without_market_nano") + pl.col("final_energy_nano")
+        totals = bills.drop_nulls().n_unique()
         counts = self.runs.group_by(others).agg(totals) if others else self.runs.select(totals)
         return (counts["without_market_nano"] > 1).any()
 
@@ -121,17 +123,16 @@ class SweepGains:
         )
 
     def _describe_unmet_needs(self) -> str:
-        """Describe the runs whose gains rest partly on unmet needs or used reserves."""
-        worse = [pl.col(own) > pl.col(paired) for own, paired in UNMET_NEEDS.items()]
-        worse += [
-            pl.col(own) + RESERVE_TOLERANCE_WH < pl.col(paired) for own, paired in RESERVES.items()
-        ]
-        count = len(self.runs.filter(pl.any_horizontal(worse)))
+        """Describe the runs whose gains rest partly on unmet needs or on stored heat."""
+        more = {name: pl.col(name) - pl.col(PAIRED_COLUMNS[name]) for name in UNPRICED}
+        has_unmet_needs = (more["missing_wh"] > 0) | (more["cold_mkh"] > 0)
+        has_less_heat = more["heat_left_wh"] < -RESERVE_TOLERANCE_WH
+        count = len(self.runs.filter(has_unmet_needs | has_less_heat))
         if not count:
             return ""
         return (
             f"In {count:,} of {len(self.runs):,} runs, the market leaves more energy missing or "
-            "unfinished, homes colder or storage emptier, which lowers bills and counts as gain. "
+            "homes colder, which lowers bills and counts as gain. "
             f"Compare {', '.join(UNPRICED)} in the table of runs with their values without a "
             "market."
         )

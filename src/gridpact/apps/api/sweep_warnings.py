@@ -70,11 +70,15 @@ def describe_violations(runs: pl.DataFrame) -> str:
         return ""
     names = ("violations", "vm_max_pu", "loading_max_percent", "curtailed_wh", "spilled_wh")
     worst = violating.select(pl.max(*names), pl.min("vm_min_pu")).row(0, named=True)
+    extremes = (
+        f"voltages of {real_text(worst['vm_min_pu'], 3)} to {real_text(worst['vm_max_pu'], 3)} pu "
+        f"and loading up to {real_text(worst['loading_max_percent'], 1)} %"
+    )
+    if violating["vm_min_pu"].has_nulls():
+        extremes = "loads for which the power flow has no solution"
     return (
         f"In {len(violating):,} of {len(runs):,} runs, grid limits remain violated, up to "
-        f"{worst['violations']:,} times in a run, with voltages of "
-        f"{real_text(worst['vm_min_pu'], 3)} to {real_text(worst['vm_max_pu'], 3)} pu and loading "
-        f"up to {real_text(worst['loading_max_percent'], 1)} %. Violations cost nothing, while "
+        f"{worst['violations']:,} times in a run, with {extremes}. Violations cost nothing, while "
         f"curtailment does; these runs curtail up to {energy_text(worst['curtailed_wh'])} and "
         f"spill up to {energy_text(worst['spilled_wh'])}. Compare violations, curtailed_wh and "
         "spilled_wh in the table of runs."

@@ -165,6 +165,11 @@ class HomeResult:
     stored_left_wh: int = 0
     """Drawable energy at the end in the battery, and in vehicles beyond their need."""
 
+    @property
+    def final_energy_wh(self) -> int:
+        """Energy that is stored at the end, less that which is still owed."""
+        return self.stored_left_wh - self.unfinished_wh
+
 
 @dataclass(frozen=True, slots=True)
 class ForecastErrors:
@@ -234,12 +239,14 @@ class BillResult:
     bill: Bill
     lines: Sequence[BillLine]
     baseline_nano: int
-    """Bill in the paired run without a market; + in the participant's favour."""
+    """Bill in the paired run without a market, less `final_energy_nano`; + if it is received."""
     at_tariffs_nano: int = 0
     """Bill for this run's own readings at the feed-in and retail tariffs alone."""
     spilled_wh: int = 0
     """Generation that the participant had to switch off."""
     spilled_without_market_wh: int = 0
+    final_energy_nano: int = 0
+    """On the participant's last day, the value of its final energy; + if the market left more."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -214,6 +214,8 @@ class Scenario:
     """Version of the scenario. From 2 on, it is settled by the rules of a real community."""
     history_days: int = 0
     """Days of history that are read as far as the profiles have them, if `season_days` is less."""
+    argument: str | None = field(default=None, compare=False)
+    """The path that names it in a command; empty for the built-in day, and None if it has none."""
 
     @property
     def own_tariffs(self) -> tuple[Tariff, ...]:

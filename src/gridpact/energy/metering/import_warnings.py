@@ -20,8 +20,8 @@ OTHER = "other"
 NAMES_MAX = 5
 """Maximum number of members named in a warning."""
 NO_POWER_FLOW = (
-    "no power flow solution: the network cannot carry their load, and voltages, losses and carbon "
-    "omit them"
+    "no power flow solution: the network cannot carry their load, so the run has no totals of "
+    "voltages, loading, losses and carbon"
 )
 READINGS_END = "nothing is counted after that day"
 _QUALITY_PHRASES = {

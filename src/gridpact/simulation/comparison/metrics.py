@@ -16,7 +16,7 @@ from gridpact.simulation.comparison.statistics import compute_gini
 from gridpact.simulation.reports.baseline import FORESIGHT, compare_homes
 from gridpact.simulation.reports.export.columns import DELIVERED_WH
 from gridpact.simulation.reports.export.tables import START
-from gridpact.simulation.reports.physics import CarbonTotals, sum_in_order
+from gridpact.simulation.reports.physics import CarbonTotals, clear_if_unsolved, sum_in_order
 from gridpact.simulation.reports.timeline import Timeline, build_timeline
 from gridpact.simulation.reports.winners import change_of
 from gridpact.simulation.runner.baseline import describe_netting
@@ -67,9 +67,9 @@ class MarketDay:
     import_peak_at: str
     """Local time at which that slot begins."""
     losses_wh: float | None
-    """Network losses of the day; None without a network."""
+    """Network losses of the day; None without a network, or if a power flow has no solution."""
     carbon: CarbonTotals | None
-    """Carbon totals of the day; None if carbon is not traced."""
+    """Carbon totals of the day; None unless every slot was traced."""
     transactions: int
     transaction_bytes: int
     elapsed_s: float
@@ -84,13 +84,15 @@ class MarketDay:
     net_without_market_wh: tuple[int, ...] = ()
     """`net_wh` of this market's paired run."""
     unpriced: tuple[str, ...] = ()
-    """Unmet needs and final reserves that differ from those of the paired run."""
+    """Unmet needs and stored heat that differ from those of the paired run."""
     paid_without_market_nano: int = 0
     """`paid_nano` of this market's paired run."""
     received_without_market_nano: int = 0
     """`received_nano` of this market's paired run."""
     charges_saved_nano: int = 0
     """Grid charges in the paired run minus those with the market."""
+    final_energy_nano: int = 0
+    """Part of the gain that is the value of energy left in devices, beyond the paired run's."""
     netting_nano: int = 0
     """Part of the gain from covering a member's import with its own export."""
     net_import_wh: int = 0
@@ -197,6 +199,7 @@ def market_day(study: Study, market: str) -> MarketDay:
     drawn_w = (-slots["metered_net_wh"] * SECONDS_PER_HOUR // slots["length_s"]).to_list()
     peak = max(range(len(drawn_w)), key=drawn_w.__getitem__)
     at = slots[START][peak].astimezone(zone_of(scenario.time_zone))
+    solved = clear_if_unsolved(grid)
     unpriced = compare_homes(study.homes, study.homes_without_market)
     return MarketDay(
         market=market,
@@ -214,7 +217,7 @@ def market_day(study: Study, market: str) -> MarketDay:
         net_wh=tuple(slots["metered_net_wh"]),
         import_peak_w=max(0, drawn_w[peak]),
         import_peak_at=f"{at:%H:%M}",
-        losses_wh=sum_in_order(grid["losses_wh"]),
+        losses_wh=sum_in_order(solved["losses_wh"]),
         carbon=study.carbon,
         transactions=study.transactions,
         transaction_bytes=study.transaction_bytes,
@@ -231,10 +234,11 @@ def market_day(study: Study, market: str) -> MarketDay:
             - account.capacity_without_market_nano
             for account in study.accounts
         ),
+        final_energy_nano=sum(account.final_energy_nano for account in study.accounts),
         netting_nano=study.netting_nano,
         net_import_wh=study.net_import_wh,
         violations=int(grid["violations"].sum()) if len(grid) else None,
-        vm_max_pu=grid.select(pl.max("vm_max_pu")).item(),
+        vm_max_pu=solved.select(pl.max("vm_max_pu")).item(),
         curtailed_wh=totals["curtailed_wh"],
         spilled_wh=totals["spilled_wh"],
         # A comparison explains foresight in a note of its own.

@@ -65,6 +65,16 @@ def measures_of(comparison: Comparison) -> list[Measure]:
                 lambda day: money_text(day.charges_saved_nano, signed=True),
             )
         )
+    if any(day.final_energy_nano for day in days):
+        measures.append(
+            Measure(
+                "Final energy",
+                currency,
+                "part of the gain that is on no bill: the value of the energy left in batteries "
+                "and cars at the end, less that without a market",
+                lambda day: money_text(day.final_energy_nano, signed=True),
+            )
+        )
     if comparison.shading:
         measures.append(_build_shading_measure(comparison.shading, currency))
     if import_peak_of(comparison) is None:

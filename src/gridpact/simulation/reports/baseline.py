@@ -12,6 +12,7 @@ from gridpact.simulation.reports.export.columns import HOMES, SLOTS
 from gridpact.simulation.reports.export.tables import build_frame, frame_of
 from gridpact.simulation.reports.off_bill import describe_grid_charges
 from gridpact.simulation.reports.totals import all_accounts, find_import_peak_w
+from gridpact.simulation.reports.winners import change_of
 
 if TYPE_CHECKING:
     import polars as pl
@@ -22,9 +23,14 @@ if TYPE_CHECKING:
 WITHOUT_MARKET = (
     "The same scenario and seed, simulated without a market: nothing is curtailed, households plan "
     "by the grid's tariffs, and all energy is sold at the feed-in tariff and bought at the retail "
-    "tariff. A household uses the plain controller there if its own planner would cost more."
+    "tariff. A household uses the plain controller there if its own planner would cost more. "
+    "Gains also count the difference in the energy that is left in batteries and cars at the end."
 )
 """Glossary entry for the baseline of all gains."""
+SHARES_NOTHING = (
+    "The baseline shares nothing: without the market, members buy from the grid and sell to it."
+)
+"""Qualification of the gain with which a report opens."""
 AGAINST_PLAIN = "measured against the plain controller, which beats the planner without a market"
 """Explanation of the gains of the homes that `list_plain_homes` returns."""
 FORESIGHT = (
@@ -32,28 +38,18 @@ FORESIGHT = (
     "than with the forecasts that order books use"
 )
 
-UNMET_NEEDS = {
+PAIRED_COLUMNS = {
     "missing_wh": "missing_without_market_wh",
     "unfinished_wh": "unfinished_without_market_wh",
     "cold_mkh": "cold_without_market_mkh",
-}
-"""Columns of the table `homes` that lower a bill at a household's expense, and their names for the
-paired run."""
-RESERVES = {
     "stored_left_wh": "stored_left_without_market_wh",
     "heat_left_wh": "heat_left_without_market_wh",
 }
-"""Columns of `homes` that lower a bill if less is left at the end, named as in `UNMET_NEEDS`."""
-UNPRICED = UNMET_NEEDS | RESERVES
+"""Columns of the table `homes` that no bill prices, and their names for the paired run."""
 RESERVE_TOLERANCE_WH = 50
 """Difference of a reserve that is not reported: it is worth about a cent."""
-_LABELS = {
-    "missing_wh": "Missed energy",
-    "unfinished_wh": "Still needed",
-    "cold_mkh": "Too cold",
-    "stored_left_wh": "Still stored",
-    "heat_left_wh": "Heat left",
-}
+UNPRICED = {"missing_wh": "Missed energy", "cold_mkh": "Too cold", "heat_left_wh": "Heat left"}
+"""Labels of the `PAIRED_COLUMNS` that gains do not price either."""
 
 
 def list_plain_homes(homes: pl.DataFrame, homes_without_market: pl.DataFrame) -> list[str]:
@@ -95,30 +91,47 @@ def describe_own_readings(result: RunResult, account: Account, at_tariffs: str) 
         )
     # Homes are sorted by id; a scan for each member's page would take quadratic time.
     name, key = account.participant_id, attrgetter("participant_id")
-    homes = (
+    homes, alone = (
         build_frame(run[bisect_left(run, name, key=key) : bisect_right(run, name, key=key)], HOMES)
         for run in (result.homes, result.homes_without_market)
     )
-    sentences += [f"{label}: {text}." for label, text in compare_homes(*homes).items()]
+    facts = _compare_final_energy(homes, alone, account, result.scenario.currency)
+    facts |= compare_homes(homes, alone)
+    sentences += [f"{label}: {text}." for label, text in facts.items()]
     return " ".join(sentences)
 
 
 def compare_homes(homes: pl.DataFrame, homes_without_market: pl.DataFrame) -> dict[str, str]:
-    """Return by label the controllers, unmet needs and reserves that differ between the runs."""
-    figures, facts = _sum_unpriced(homes, homes_without_market), {}
+    """Return by label the controllers and the unpriced figures that differ between the runs."""
+    figures, facts = _sum_paired_columns(homes, homes_without_market), {}
     if count := len(list_plain_homes(homes, homes_without_market)):
         owners = f"{count:,} of {len(homes):,} homes with devices"
         subject = "the home with devices" if len(homes) == 1 else owners
         facts["Baseline"] = f"the gain of {subject} is {AGAINST_PLAIN}"
-    for column, paired_name in UNPRICED.items():
-        values = figures[column], figures[paired_name]
-        if abs(values[0] - values[1]) > (RESERVE_TOLERANCE_WH if column in RESERVES else 0):
+    for column, label in UNPRICED.items():
+        values = figures[column], figures[PAIRED_COLUMNS[column]]
+        if abs(values[0] - values[1]) > (RESERVE_TOLERANCE_WH if column == "heat_left_wh" else 0):
             own, paired = (
                 f"{real_text(value / 1000, 1)} K h" if column == "cold_mkh" else energy_text(value)
                 for value in values
             )
-            facts[_LABELS[column]] = f"{own}, without the market {paired}; not priced in the gain"
+            facts[label] = f"{own}, without the market {paired}; not priced in the gain"
     return facts
+
+
+def _compare_final_energy(
+    homes: pl.DataFrame, homes_without_market: pl.DataFrame, account: Account, currency: str
+) -> dict[str, str]:
+    """Return by label the final energy of both runs and its value; empty if that rounds to 0.00."""
+    if not change_of(account.final_energy_nano):
+        return {}
+    figures, facts = _sum_paired_columns(homes, homes_without_market), {}
+    for column, label in (("stored_left_wh", "Still stored"), ("unfinished_wh", "Still needed")):
+        own_wh, paired_wh = figures[column], figures[PAIRED_COLUMNS[column]]
+        if own_wh != paired_wh:
+            facts[label] = f"{energy_text(own_wh)}, without the market {energy_text(paired_wh)}"
+    amount = money_with_code(account.final_energy_nano, currency, signed=True)
+    return facts | {"Final energy": f"{amount} for this difference, in the gain but on no bill"}
 
 
 def summarize_baseline(result: RunResult) -> dict[str, int]:
@@ -132,11 +145,12 @@ def summarize_baseline(result: RunResult) -> dict[str, int]:
         "total_nano": everybody.total_nano,
         "without_market_nano": everybody.baseline_nano,
         "at_tariffs_nano": everybody.at_tariffs_nano,
+        "final_energy_nano": everybody.final_energy_nano,
         "spilled_wh": everybody.spilled_wh,
         "spilled_without_market_wh": everybody.spilled_without_market_wh,
         "import_peak_w": find_import_peak_w(slots, "metered_net_wh"),
         "import_peak_without_market_w": find_import_peak_w(slots, "net_without_market_wh"),
-        **_sum_unpriced(frame_of(result, HOMES), homes_without_market),
+        **_sum_paired_columns(frame_of(result, HOMES), homes_without_market),
     }
 
 
@@ -156,6 +170,8 @@ def collect_baseline_facts(result: RunResult) -> dict[str, str]:
     if figures["spilled_wh"] or figures["spilled_without_market_wh"]:
         own, paired = (energy_text(figures[f"spilled{run}_wh"]) for run in ("", "_without_market"))
         facts["Spilled"] = f"{own}, without the market {paired}"
+    homes = frame_of(result, HOMES), build_frame(result.homes_without_market, HOMES)
+    facts |= _compare_final_energy(*homes, all_accounts(result), result.scenario.currency)
     if not result.changed_members:
         return facts
     peak_kw, baseline_kw = (
@@ -169,13 +185,12 @@ def collect_baseline_facts(result: RunResult) -> dict[str, str]:
         f"{saving} against the grid's tariffs; unlike the gain, this ignores that the readings "
         f"of {counted(len(result.changed_members), 'member')} differ without the market"
     )
-    homes_without_market = build_frame(result.homes_without_market, HOMES)
-    return facts | compare_homes(frame_of(result, HOMES), homes_without_market)
+    return facts | compare_homes(*homes)
 
 
-def _sum_unpriced(homes: pl.DataFrame, homes_without_market: pl.DataFrame) -> dict[str, int]:
+def _sum_paired_columns(homes: pl.DataFrame, homes_without_market: pl.DataFrame) -> dict[str, int]:
     sums = {}
-    for column, paired_name in UNPRICED.items():
+    for column, paired_name in PAIRED_COLUMNS.items():
         sums[column] = int(homes[column].sum())
         sums[paired_name] = int(homes_without_market[column].sum())
     return sums

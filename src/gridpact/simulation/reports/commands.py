@@ -1,4 +1,4 @@
-"""Shell commands that verify a run, as shown in the HTML report and in the terminal."""
+"""Shell commands that verify or compare a run, as shown in the HTML report and in the terminal."""
 
 from __future__ import annotations
 
@@ -39,6 +39,20 @@ class Command:
             else:
                 lines[-1] += f" {word}"
         return "\n".join(lines)
+
+
+def sharing_command(result: RunResult) -> Command | None:
+    """Return the command that compares the run's market with plain sharing; None for sharing."""
+    scenario = result.scenario
+    if scenario.mechanism == "sharing":
+        return None
+    path = "SCENARIO" if scenario.argument is None else scenario.argument
+    words = (PROGRAM, "compare markets", path and shlex.quote(path))
+    markets = f"--market {shlex.quote(scenario.mechanism)},sharing"
+    day = " on one day" if scenario.days > 1 else ""
+    return Command(
+        f"See what this market adds to plain sharing{day}", (*filter(None, words), markets)
+    )
 
 
 def checking_commands(result: RunResult, program: str = PROGRAM) -> list[Command]:

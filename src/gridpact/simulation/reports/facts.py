@@ -66,15 +66,12 @@ def _collect_physical_facts(result: RunResult) -> dict[str, str]:
     facts = {}
     grid = grid_totals(result)
     if grid is not None:
-        solved = (
-            ""
-            if grid.converged_slots == grid.slots
-            else f"; solved in {counted(grid.converged_slots, 'slot')}"
-        )
         facts["Grid"] = (
             f"{real_text(grid.vm_min_pu, 3)} to {real_text(grid.vm_max_pu, 3)} pu, "
             f"loading up to {real_text(grid.loading_max_percent, 1)}{NO_BREAK}%, "
-            f"losses {energy_text(grid.losses_wh)}{solved}"
+            f"losses {energy_text(grid.losses_wh)}"
+            if grid.is_complete
+            else f"no totals; solved in {counted(grid.converged_slots, 'slot')} of {grid.slots:,}"
         )
         curtailed = "nothing" if can_curtail(result) else NO_CURTAILMENT
         if grid.cuts or grid.curtailed_wh:

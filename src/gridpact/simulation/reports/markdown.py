@@ -11,10 +11,11 @@ from gridpact.core.model import RunResult
 from gridpact.core.text.amounts import money_fixed, real_text
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import text_of
-from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands
+from gridpact.simulation.reports.baseline import SHARES_NOTHING
+from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands, sharing_command
 from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, mark_estimate
 from gridpact.simulation.reports.facts import facts_of, heading_of
-from gridpact.simulation.reports.market import market_report
+from gridpact.simulation.reports.market import MarketReport, market_report
 from gridpact.simulation.reports.page.corrections_section import corrected_bills
 from gridpact.simulation.reports.page.elements import Heading
 from gridpact.simulation.reports.page.grid_section import CUT_HEADINGS, largest_cuts
@@ -49,15 +50,10 @@ def report_markdown(result: RunResult) -> str:
     market = market_report(result)
     heading, *rows = market.table()
     facts = ((name, fact) for name, fact in facts_of(result).items())
-    sentences = (
-        text_of(market.winners()),
-        market.off_bill_text(),
-        text_of(market.headline()),
-        grid_sentence(result),
-        forecast_sentence(result),
-    )
+    sentences = (text_of(market.headline()), grid_sentence(result), forecast_sentence(result))
     parts = [
         f"# {escape_markdown(heading_of(result))}",
+        *_format_gain(result, market),
         *(escape_markdown(sentence) for sentence in sentences if sentence),
         _format_table([Heading(heading[0], holds="words"), *map(Heading, heading[1:])], rows),
         _format_table([Heading("Item", holds="words"), Heading("Value", holds="words")], facts),
@@ -73,6 +69,17 @@ def report_markdown(result: RunResult) -> str:
         _ELSEWHERE,
     ]
     return "\n\n".join(parts).replace(NO_BREAK, " ") + "\n"
+
+
+def _format_gain(result: RunResult, market: MarketReport) -> list[str]:
+    """Format who gains and against what, and the command for the comparison with sharing."""
+    if not market.gains_nano():
+        return []
+    sentences = (text_of(market.winners()), market.off_bill_text(), SHARES_NOTHING)
+    parts = [escape_markdown(sentence) for sentence in sentences if sentence]
+    if command := sharing_command(result):
+        parts.append(f"{command.purpose}:\n\n    {command.line}")
+    return parts
 
 
 def escape_markdown(text: str) -> str:

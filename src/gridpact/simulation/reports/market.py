@@ -273,6 +273,9 @@ class MarketReport:
         if everybody.location_fees_nano:
             by_location = money_with_code(-everybody.location_fees_nano, currency)
             costs += f" and {by_location} of fees by distance and grid level"
+        if change_of(everybody.final_energy_nano):
+            final = money_with_code(everybody.final_energy_nano, currency, signed=True)
+            costs += f" and {final} for the energy left in devices"
         together = f"{better} {costs}" if everybody.difference_nano else "no difference"
         return (
             (

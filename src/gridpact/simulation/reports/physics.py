@@ -30,7 +30,7 @@ NO_CURTAILMENT = "nothing; this market does not curtail"
 
 @dataclass(frozen=True, slots=True)
 class GridTotals:
-    """Network totals and extremes over all slots; numbers are None if unknown."""
+    """Network totals and extremes over all slots; None where a slot's value is unknown."""
 
     slots: int
     converged_slots: int
@@ -49,6 +49,19 @@ class GridTotals:
     violated_slots: int
     """Number of slots with a violation, excluding slots without a power flow solution."""
 
+    @property
+    def is_complete(self) -> bool:
+        """Whether the power flow of every slot has a solution."""
+        return self.converged_slots == self.slots
+
+
+def clear_if_unsolved(grid_slots: pl.DataFrame) -> pl.DataFrame:
+    """Return the table `grid_slots` for totals: empty if a slot has no power flow solution.
+
+    Such slots have the highest load, so a total of the others would favour an overloaded grid.
+    """
+    return grid_slots.clear() if grid_slots["vm_min_pu"].has_nulls() else grid_slots
+
 
 def grid_totals(result: RunResult) -> GridTotals | None:
     """Return sums and extremes over all slots; None without a network."""
@@ -59,21 +72,21 @@ def grid_totals(result: RunResult) -> GridTotals | None:
     most_curtailed = curtailed_by_element.sort(
         "curtailed_wh", "bound_by", descending=[True, False]
     )["bound_by"]
-    by_loading = slots.drop_nulls(LOADING).sort(LOADING, descending=True, maintain_order=True)
+    solved = clear_if_unsolved(slots)
+    by_loading = solved.drop_nulls(LOADING).sort(LOADING, descending=True, maintain_order=True)
     violations = frame_of(result, VIOLATIONS).filter(pl.col("kind") != "collapse")
     totals = slots.select(
         pl.col("vm_min_pu").count().alias("converged_slots"),
-        pl.col("vm_min_pu").min(),
-        pl.col("vm_max_pu").max(),
         pl.col("curtailed_wh", "violations").sum(),
     )
     return GridTotals(
         **totals.row(0, named=True),
+        **solved.select(pl.min("vm_min_pu"), pl.max("vm_max_pu")).row(0, named=True),
         slots=len(slots),
         loading_max_percent=next(iter(by_loading[LOADING]), None),
         loading_max_branch=next(iter(by_loading["loading_max_branch"]), ""),
-        losses_wh=sum_in_order(slots["losses_wh"]),
-        from_outside_wh=sum_in_order(slots["from_outside_wh"]),
+        losses_wh=sum_in_order(solved["losses_wh"]),
+        from_outside_wh=sum_in_order(solved["from_outside_wh"]),
         cuts=len(cuts),
         most_cut_at=next(iter(most_curtailed), ""),
         violated_slots=violations[START].n_unique(),
@@ -118,6 +131,8 @@ def _describe_curtailment(result: RunResult, totals: GridTotals) -> str:
             f"The grid could not carry {counted(totals.cuts, 'trade')} in full: "
             f"{energy_text(totals.curtailed_wh)} were curtailed{at}."
         )
+    if not totals.is_complete:
+        return ""
     if can_curtail(result) and any(slot.state.trades for slot in result.slots):
         return f"The lines carried every trade; {loading}."
     return f"{loading[0].upper()}{loading[1:]}."
@@ -127,7 +142,10 @@ def _describe_unsolved_slots(totals: GridTotals) -> str:
     missing = totals.slots - totals.converged_slots
     if not missing:
         return ""
-    return f"In {counted(missing, 'slot')} the power flow found no solution."
+    return (
+        f"In {counted(missing, 'slot')} the power flow found no solution, so the run's losses, "
+        "voltage range and highest loading are unknown."
+    )
 
 
 def _describe_violations(result: RunResult, totals: GridTotals) -> str:
@@ -217,7 +235,7 @@ def shortfalls_text(result: RunResult) -> str:
 
 @dataclass(frozen=True, slots=True)
 class CarbonTotals:
-    """Sums over all slots with carbon, in whole Wh and micrograms."""
+    """Sums over all slots, in whole Wh and micrograms."""
 
     slots: int
     """Number of slots that were traced."""
@@ -282,8 +300,8 @@ def intensity_text(carbon_ug: int, energy_wh: int) -> str:
 
 
 def carbon_totals(result: RunResult) -> CarbonTotals | None:
-    """Sum carbon over all slots; None if the scenario has no carbon tracing."""
-    if result.carbon is None:
+    """Sum carbon over all slots; None unless every slot was traced."""
+    if result.carbon is None or None in result.carbon.slots:
         return None
     stated = frame_of(result, CARBON_STATEMENTS).select(CONTRACTUAL.split()).sum()
     return sum_carbon(frame_of(result, CARBON_SLOTS), result.carbon.residual_ug, stated.row(0))

@@ -130,14 +130,15 @@ def _aggregate_steps(slots: pl.DataFrame, grid: pl.DataFrame) -> pl.DataFrame:
         for name in ("retail", "feed_in")
     )
     traded_wh = pl.col("traded_wh")
+    is_solved = pl.col("vm_min_pu").is_not_null().all()
     return (
         slots.join(grid, on=START, how="left", maintain_order="left")
         .group_by("at", maintain_order=True)
         .agg(
             pl.col("length_s", "turnover_nano", "^.*_wh$").sum(),
             DELIVERED_WH.sum(),
-            pl.col("vm_min_pu").min(),
-            pl.col("vm_max_pu", LOADING).max(),
+            pl.when(is_solved).then(pl.min("vm_min_pu")),
+            pl.when(is_solved).then(pl.max("vm_max_pu", LOADING)),
             retail_micro=retail,
             feed_in_micro=feed_in,
         )

@@ -117,12 +117,14 @@ class Account:
     penalties_nano: int
     """Part of `lost_deposits_nano` that is damages and fines for unfulfilled contracts."""
     baseline_nano: int
-    """Total in the paired run without a market."""
+    """Total in the paired run without a market, less `final_energy_nano`."""
     at_tariffs_nano: int = 0
     """Total for this run's own readings at the feed-in and retail tariffs alone."""
     spilled_wh: int = 0
     """Generation that the participant had to switch off."""
     spilled_without_market_wh: int = 0
+    final_energy_nano: int = 0
+    """Part of the gain that is the value of energy left in devices, beyond the paired run's."""
     location_fees_nano: int = 0
     """Fees by distance and grid level. Grid charges belong to a whole run, and to no period."""
     capacity_nano: int = 0
@@ -198,9 +200,10 @@ class _BillingDocument(NamedTuple):
     at_tariffs_nano: int = 0
     spilled_wh: int = 0
     spilled_without_market_wh: int = 0
+    final_energy_nano: int = 0
 
 
-_COMPARED = "baseline_nano at_tariffs_nano spilled_wh spilled_without_market_wh"
+_COMPARED = "baseline_nano at_tariffs_nano spilled_wh spilled_without_market_wh final_energy_nano"
 _get_compared = attrgetter(*_COMPARED.split())
 
 

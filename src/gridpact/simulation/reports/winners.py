@@ -53,6 +53,14 @@ def sides_of(gains_nano: Iterable[int]) -> Sides:
     return Sides(sides[1], sides[-1], len(sides[0]))
 
 
+def describe_net_gain(gains_nano: Mapping[str, int], noun: str, currency: str) -> Html:
+    """State the sum of all members' gains and losses."""
+    gain_nano = sum(gains_nano.values())
+    verb = "lost" if change_of(gain_nano) < 0 else "gained"
+    amount = money_with_code(abs(gain_nano), currency) if change_of(gain_nano) else "nothing"
+    return joined(f"The {noun}s {verb} ", tag("b", amount), " in total.")
+
+
 def winners_headline(
     gains_nano: Mapping[str, int], noun: str, currency: str, why_none: str = ""
 ) -> Html:

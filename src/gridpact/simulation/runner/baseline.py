@@ -19,6 +19,7 @@ from gridpact.core.model import Settlement
 from gridpact.core.model.assets import Planning
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.amounts import money_with_code
+from gridpact.core.units import floor_divide
 from gridpact.simulation.runner.grid_charges import split_registers, sum_capacity_nano
 from gridpact.simulation.runner.market_agents import PairedEnergy
 from gridpact.simulation.runner.plain_reference import (
@@ -31,7 +32,7 @@ from gridpact.simulation.scenario.homes import list_member_days
 from gridpact.simulation.scenario.own_tariffs import price_members
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from gridpact.core.model import (
         HomePattern,
@@ -70,7 +71,9 @@ class Baseline:
     without_market: TariffBills
     """The bills of the paired run."""
     without_market_nano: IntArray
-    """Their totals, less the costs outside the bills that the market saved."""
+    """Their totals, less `final_energy_nano` and the unbilled costs that the market saved."""
+    final_energy_nano: IntArray
+    """Value of the energy that the market leaves in devices; see `_value_final_energy`."""
     at_tariffs_nano: IntArray
     """The run's own readings at the grid's tariffs."""
     spilled_wh: IntArray
@@ -83,9 +86,10 @@ class Baseline:
     """Part of all members' gain from covering a member's import with its own export."""
 
     def stack_figures(self) -> IntArray:
-        """Return the four figures that a bill is compared by, in the order of `BillResult`."""
+        """Return the figures that a bill is compared by, in the order of `BillResult`."""
         amounts_nano = (self.without_market_nano, self.at_tariffs_nano)
-        return np.stack((*amounts_nano, self.spilled_wh, self.spilled_without_market_wh))
+        spilled_wh = (self.spilled_wh, self.spilled_without_market_wh)
+        return np.stack((*amounts_nano, *spilled_wh, self.final_energy_nano))
 
 
 class _Run(NamedTuple):
@@ -212,20 +216,26 @@ def pair_with_baseline(
     profiles: Profiles,
     prices: Sequence[SlotPrices],
     net_wh: IntArray,
+    homes: Sequence[HomeResult],
     paired: PairedEnergy,
 ) -> Baseline:
-    """Bill a run's net energy and that of its paired run at the members' tariffs."""
+    """Price the net energy and final energy of a run and its paired run at the members' tariffs."""
     tariffs = tabulate_tariffs(scenario, profiles, prices)
     at_tariffs = without_market = bill_at_tariffs(scenario, profiles, tariffs, net_wh)
     changed_rows = np.flatnonzero((net_wh != paired.net_without_market_wh).any(axis=1)).tolist()
     if changed_rows:
         without_market = bill_at_tariffs(scenario, profiles, tariffs, paired.net_without_market_wh)
     without_market_nano = without_market.total_nano
+    final_energy_nano = np.zeros_like(without_market_nano)
+    for cell, value_nano in _value_final_energy(scenario, profiles, tariffs, homes, paired):
+        final_energy_nano[cell] = value_nano
+    without_market_nano = without_market_nano - final_energy_nano
     if paired.saved_nano is not None:
         without_market_nano = without_market_nano - _sum_by_day(profiles, paired.saved_nano)
     return Baseline(
         without_market=without_market,
         without_market_nano=without_market_nano,
+        final_energy_nano=final_energy_nano,
         at_tariffs_nano=at_tariffs.total_nano,
         spilled_wh=_sum_by_day(profiles, paired.spilled_wh),
         spilled_without_market_wh=_sum_by_day(profiles, paired.spilled_without_market_wh),
@@ -233,6 +243,28 @@ def pair_with_baseline(
         changed_members=tuple(sorted(scenario.members[row].participant_id for row in changed_rows)),
         netting_nano=_value_netting(scenario, profiles, prices, tariffs, net_wh),
     )
+
+
+def _value_final_energy(
+    scenario: Scenario,
+    profiles: Profiles,
+    tariffs: IntArray,
+    homes: Sequence[HomeResult],
+    paired: PairedEnergy,
+) -> Iterator[tuple[tuple[int, int], int]]:
+    """Yield each home's row and last day, and the value of its final energy over the paired run's.
+
+    Final energy is that left in batteries and cars, less that which devices still need. Later it
+    either replaces import or is fed in, so its price is the mean of both tariffs on that day. Ours.
+    """
+    rows = {member.participant_id: row for row, member in enumerate(scenario.members)}
+    with_market = {home.participant_id: home for home in homes}
+    for alone in paired.homes_without_market:
+        row = rows[alone.participant_id]
+        if more_wh := with_market[alone.participant_id].final_energy_wh - alone.final_energy_wh:
+            last_day = list_member_days(scenario, scenario.members[row])[-1]
+            prices = tariffs[:, row, slice(*profiles.days[last_day])]
+            yield (row, last_day), more_wh * floor_divide(int(prices.sum()), prices.size)
 
 
 def describe_netting(netting_nano: int, currency: str) -> str:

@@ -75,6 +75,7 @@ class GridOperator:
         self._vm_max_pu: FloatArray = np.full(len(self.network.buses), -np.inf)
         branches = len(self.network.lines) + len(self.network.transformers)
         self._loading_max: FloatArray = np.full(branches, -np.inf)
+        self._has_collapsed = False
         self._router: Router | None = None
         if policy.routing is not None:
             self._router = Router(self.network, policy.limits, policy.routing)
@@ -199,6 +200,7 @@ class GridOperator:
         np.fmin(self._vm_min_pu, np.fmin.reduce(flow.vm_pu), out=self._vm_min_pu)
         np.fmax(self._vm_max_pu, np.fmax.reduce(flow.vm_pu), out=self._vm_max_pu)
         np.fmax(self._loading_max, np.fmax.reduce(flow.loading_percent), out=self._loading_max)
+        self._has_collapsed |= not flow.converged.all()
         by_slot: list[list[Violation]] = [[] for _ in slots]
         for violation in violations(flow, self.policy.limits):
             by_slot[violation.snapshot].append(
@@ -269,18 +271,22 @@ class GridOperator:
         return lagging_q_var(load_w, self.policy.power_factor_permille / 1000)
 
     def result(self) -> GridResult:
-        """Return the voltage ranges and peak loadings over all observed slots."""
+        """Return the voltage ranges and peak loadings over all slots; None after a collapse."""
         network = self.network
+
+        def get_known(extreme: float) -> float | None:
+            return None if self._has_collapsed else _finite_or_none(extreme)
+
         return GridResult(
             reference=network.reference,
             buses=tuple(
-                BusBand(bus.bus_id, _finite_or_none(low), _finite_or_none(high))
+                BusBand(bus.bus_id, get_known(low), get_known(high))
                 for bus, low, high in zip(
                     network.buses, self._vm_min_pu, self._vm_max_pu, strict=True
                 )
             ),
             branches=tuple(
-                BranchPeak(branch, _finite_or_none(loading))
+                BranchPeak(branch, get_known(loading))
                 for branch, loading in zip(self.model.branch_ids, self._loading_max, strict=True)
             ),
             unsupported=network.unsupported,

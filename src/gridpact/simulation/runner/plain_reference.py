@@ -48,7 +48,7 @@ def is_plain_better(
     if home.battery is not None:
         cycled_wh = plain.totals.discharged_wh - planned.totals.discharged_wh
         unbilled_nano += cycled_wh * home.battery.wear_micro_per_kwh
-    # A lead earns no credit. Gains compare bills, so choosing a higher bill would raise the gain.
+    # A lead earns no credit. Gains price only a part of it, so a higher bill could raise the gain.
     return planned.cost_nano - plain.cost_nano - max(0, unbilled_nano) >= NANO_PER_CENT
 
 
@@ -60,4 +60,4 @@ def _sum_provided_wh(totals: HomeResult) -> int:
     """Return the electricity in final reserves and flexible loads, less that which is owed."""
     # Stored heat counts at the run's mean COP. Missing heat is already part of `unfinished_wh`.
     preheated_wh = max(0, totals.heat_left_wh) * totals.heat_pump_wh // max(1, totals.heat_wh)
-    return totals.stored_left_wh + preheated_wh + totals.flexible_wh - totals.unfinished_wh
+    return totals.final_energy_wh + preheated_wh + totals.flexible_wh

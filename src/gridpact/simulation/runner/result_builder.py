@@ -89,7 +89,7 @@ class ResultBuilder:
         nothing_wh = np.zeros_like(self._net)
         paired = outcome.paired or PairedEnergy(nothing_wh, self._net, nothing_wh)
         baseline = pair_with_baseline(
-            self.scenario, self.profiles, trader.prices, self._net, paired
+            self.scenario, self.profiles, trader.prices, self._net, outcome.homes, paired
         )
         bills, unbilled = self._bills(income, baseline)
         notes = self._credits(income)

@@ -132,8 +132,8 @@ def read_members(
     accounts, agents = top.table("accounts"), top.table("agents")
     default_account = DEFAULT_ACCOUNT
     is_generated = top.has("population")
-    if offered.of_grid is False or is_generated:
-        # Real members are billed after metering, and a car would soon use up the deposit.
+    if version >= 2 or offered.of_grid is False or is_generated:
+        # Real members are billed after metering, and simulated ones stop bidding without money.
         default_account = replace(default_account, mode=AccountMode.POSTPAID)
     home = read_common_home(top, agents, run, version)
     quoting = Quoting.SCARCITY if version >= 2 else DEFAULT_AGENT.quoting

@@ -27,7 +27,7 @@ balance, escrow and sum of bills is a small multiple of these, so that nothing o
 COVERED_FIELDS: dict[type, str] = {
     Scenario: "name seed currency time_zone first_day days slot_length_s market_id tie "
     "orders_per_slot network tariff profiles members forecasting metering settlement fee_payer "
-    "grid_charges import_limits history_days "
+    "grid_charges import_limits history_days argument "
     "gates carbon weather mechanism version tolerance_permille",
     Member: "group "
     "participant_id bus load_column pv_column load_nominal_w pv_nominal_w account agent "

@@ -10,7 +10,7 @@ import polars as pl
 from gridpact.energy.metering.import_warnings import is_about_missing_data
 from gridpact.simulation.reports.baseline import (
     FORESIGHT,
-    UNPRICED,
+    PAIRED_COLUMNS,
     has_foresight,
     list_plain_homes,
 )
@@ -19,7 +19,7 @@ from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS
 from gridpact.simulation.reports.export.tables import build_frame, frame_of
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.off_bill import describe_off_bill_money
-from gridpact.simulation.reports.physics import carbon_totals
+from gridpact.simulation.reports.physics import carbon_totals, clear_if_unsolved
 from gridpact.simulation.reports.totals import accounts_of, elapsed_s, find_import_peak_w
 from gridpact.simulation.scenario.setting_effects import is_about_setting
 
@@ -51,6 +51,7 @@ ACCOUNT_SUMS = {
     "capacity_nano": "capacity_nano",
     "capacity_without_market_nano": "capacity_without_market_nano",
     "spilled_without_market_wh": "spilled_without_market_wh",
+    "final_energy_nano": "final_energy_nano",
 }
 """Columns of the table `members`, with the attributes of `Account` that they hold."""
 
@@ -110,7 +111,7 @@ class Study:
         return find_import_peak_w(self.slots, "net_without_market_wh")
 
     def sum_tables(self) -> pl.DataFrame:
-        """Return the totals as one row; those of an empty table are null."""
+        """Return the totals as one row; those of an empty or incomplete table are null."""
         accounts = pl.DataFrame(
             {
                 column: pl.Series(
@@ -119,15 +120,17 @@ class Study:
                 for column, name in ACCOUNT_SUMS.items()
             }
         )
-        grid = (pl.max("vm_max_pu", "loading_max_percent"), pl.sum("losses_wh", "violations"))
+        flows = (pl.min("vm_min_pu"), pl.max("vm_max_pu", "loading_max_percent"))
+        traced = self.carbon_slots if self.carbon else self.carbon_slots.clear()
         tables = (
             (self.slots, [pl.sum(*_SLOT_SUMS)]),
             (accounts, [pl.all().sum()]),
-            (self.homes, [pl.sum("charged_wh", "discharged_wh", *UNPRICED)]),
-            (self.homes_without_market.rename(UNPRICED), [pl.sum(*UNPRICED.values())]),
+            (self.homes, [pl.sum("charged_wh", "discharged_wh", *PAIRED_COLUMNS)]),
+            (self.homes_without_market.rename(PAIRED_COLUMNS), [pl.sum(*PAIRED_COLUMNS.values())]),
             # Rechunk first, because the rounding of a float sum depends on the chunk boundaries.
-            (self.grid_slots.rechunk(), [pl.min("vm_min_pu"), *grid]),
-            (self.carbon_slots, [pl.sum("imported_ug", "load_ug")]),
+            (clear_if_unsolved(self.grid_slots).rechunk(), [*flows, pl.sum("losses_wh")]),
+            (self.grid_slots, [pl.sum("violations")]),
+            (traced, [pl.sum("imported_ug", "load_ug")]),
         )
         parts = [
             frame.select(totals) if len(frame) else frame.select(totals).clear(1)

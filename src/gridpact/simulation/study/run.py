@@ -130,7 +130,7 @@ class _ArrayStudy:
         self._carbon = None if self._physics is None else self._physics.carbon
         self._sources = list_sources(scenario, profiles.sources)
         self._bought_wh = self._supplied_wh = 0
-        """Consumption in the traced slots that came from members, and from the supplier."""
+        """Consumption that came from members, and from the supplier."""
         self._slots, self._grid_slots = FrameBuilder(SLOTS), FrameBuilder(GRID_SLOTS)
 
     def run(self) -> Study:
@@ -143,7 +143,10 @@ class _ArrayStudy:
         carbon_slots = build_frame(rows, CARBON_SLOTS)
         prices, population = self._loop.prices, self._loop.population
         paired = simulate_baseline(scenario, profiles, prices, population)
-        baseline = pair_with_baseline(scenario, profiles, prices, population.metered_wh, paired)
+        homes = population.homes()
+        baseline = pair_with_baseline(
+            scenario, profiles, prices, population.metered_wh, homes, paired
+        )
         bought_wh = np.array(self._accounts.bought_wh).T
         charges = compute_charges(
             scenario, profiles, bought_wh, population.metered_wh, paired.net_without_market_wh
@@ -161,7 +164,7 @@ class _ArrayStudy:
             slots=self._slots.finish().with_columns(net_without_market_wh=alone_wh),
             grid_slots=grid_slots,
             carbon_slots=carbon_slots,
-            homes=build_frame(self._loop.population.homes(), HOMES),
+            homes=build_frame(homes, HOMES),
             homes_without_market=build_frame(paired.homes_without_market, HOMES),
             accounts=[
                 account.add_charges(charges.get(account.participant_id))
@@ -194,7 +197,7 @@ class _ArrayStudy:
         for row, own in list_own_prices(self._scenario, self._loop.quoter.own_prices, first, slots):
             self._counter.add_own_prices(row, own)
         self._loop.quoter.only_to_match = not self._counter.needs_shading(slots, self._loop.tariffs)
-        results, deliveries, cuts, purchases_wh = [], [], [], []
+        results, deliveries, cuts = [], [], []
         for _ in slots:
             record = self._loop.step()
             if self._scenario.rule is not None and (shared := self._market.shared):
@@ -208,17 +211,13 @@ class _ArrayStudy:
                 deliveries.append(record.delivered)
                 cuts.append(record.carried.cuts)
             if self._carbon is not None:
-                purchases_wh.append(self._sum_purchases())
+                self._add_purchases()
         self._slots.extend(results)
         if self._physics is None:
             return
         day = self._physics.observe_day(first, deliveries, cuts)
         self._grid_slots.extend(map(SolvedSlot, results, day.grids))
         self._counter.add_sizes(day.allotment_bytes)
-        for carbon, (bought_wh, supplied_wh) in zip(day.carbon, purchases_wh, strict=True):
-            if carbon is not None:
-                self._bought_wh += bought_wh
-                self._supplied_wh += supplied_wh
 
     def _summarize_slot(self, record: SlotRecord) -> SlotResult:
         bills, delivered = self._market.bills, record.delivered
@@ -232,16 +231,17 @@ class _ArrayStudy:
             record.slot, state, delivered, self._market.shared, record.carried.paths
         )
 
-    def _sum_purchases(self) -> tuple[int, int]:
-        """Return members' consumption in the last slot, split into local and supplier purchases."""
+    def _add_purchases(self) -> None:
+        """Add members' consumption in the last slot to their local and supplier purchases."""
         bills = self._market.bills
         bought_wh = bills.bought_wh
         if self._market.shared is None:  # Under firm settlement, unused purchases go to the grid.
             bought_wh = np.maximum(bought_wh - bills.grid_export_wh, 0)
-        return add_up(bought_wh), add_up(bills.grid_import_wh)
+        self._bought_wh += add_up(bought_wh)
+        self._supplied_wh += add_up(bills.grid_import_wh)
 
     def _sum_carbon(self, rows: list[TracedSlot], frame: pl.DataFrame) -> CarbonTotals | None:
-        if self._carbon is None:
+        if self._carbon is None or None in self._carbon.slots:
             return None
         bought_wh, supplied_wh = self._bought_wh, self._supplied_wh
         bought_ug, supplied_ug = contractual_ug(bought_wh, supplied_wh, self._carbon.policy.rules)

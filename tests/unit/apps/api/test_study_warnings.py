@@ -14,7 +14,9 @@ from gridpact.apps.api import comparison
 from gridpact.apps.api.runs import choose_scenario
 from gridpact.apps.api.sweep_warnings import describe_violations, list_setting_warnings
 from gridpact.core.errors import InputError, SettingWarning
+from gridpact.core.model import CarbonPolicy, CarbonRules
 from gridpact.energy.metering.import_warnings import NO_POWER_FLOW
+from gridpact.simulation.comparison.metrics import market_day
 from gridpact.simulation.comparison.rows import measures_of
 from gridpact.simulation.comparison.sentences import headline, lead_of, list_comparison_notes
 from gridpact.simulation.comparison.summary import comparison_json
@@ -109,8 +111,10 @@ def test_a_field_is_reported_only_if_it_never_changes_a_result(orders, count):
 def test_a_sweep_warns_of_violations(home):
     gains = gridpact.sweep_gains(home, {"seed": [1, 2]}, jobs=1)
     assert not describe_violations(gains.runs)
-    runs = gains.runs.with_columns(violations=pl.Series([0, 78]), vm_max_pu=1.1)
+    runs = gains.runs.with_columns(violations=pl.Series([0, 78]), vm_min_pu=0.9, vm_max_pu=1.1)
     assert all(text in replace(gains, runs=runs).warning for text in ("1 of 2", "78", "1.100"))
+    unsolved = runs.with_columns(violations=78, vm_min_pu=pl.Series([0.9, None]))
+    assert "1.100" not in describe_violations(unsolved)
 
 
 def test_a_comparison_shows_netting_once_violations_and_a_small_lead(home, monkeypatch):
@@ -171,3 +175,20 @@ def test_studies_warn_of_slots_without_a_power_flow(tmp_path):
     assert (arrays.engine, memory.engine) == ("arrays", "memory")
     assert arrays.warnings == memory.warnings
     assert NO_POWER_FLOW in arrays.warnings[0]
+
+
+@pytest.mark.parametrize(("deposit_micro", "engine"), [(0, "arrays"), (1000, "memory")])
+def test_totals_are_empty_if_some_slots_have_no_power_flow(tmp_path, deposit_micro, engine):
+    scenario = with_feeder(scenario_in(tmp_path), tmp_path, ampere=100)
+    (lines,) = tmp_path.rglob("lines.csv")
+    pl.read_csv(lines).with_columns(length_km=3, r_ohm_per_km=5).write_csv(lines)
+    carbon = CarbonPolicy(CarbonRules(0, 400_000), 400_000)
+    study = run_study(replace(scenario, carbon=carbon, sealed_deposit_micro=deposit_micro))
+    assert study.engine == engine
+    assert 0 < len(study.carbon_slots) < len(study.grid_slots) == len(study.slots)
+    totals = study.sum_tables().row(0, named=True)
+    flows = ("vm_min_pu", "vm_max_pu", "loading_max_percent", "losses_wh", "imported_ug", "load_ug")
+    assert {totals[name] for name in flows} == {None}
+    assert totals["violations"] > 0
+    day = market_day(study, "auction")
+    assert (day.losses_wh, day.vm_max_pu, day.carbon) == (None, None, None)

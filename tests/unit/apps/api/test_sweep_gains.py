@@ -177,9 +177,13 @@ def test_undefined_figures_are_empty(street, gains):
 
 
 def test_gains_from_unmet_needs_are_flagged(gains, tmp_path):
-    # Batteries that serve firm sales end emptier, so the runs have a warning of their own.
+    # Batteries that serve firm sales run differently, so the runs have a warning of their own.
     equal = gains.runs.with_columns(
-        without_market_nano=0, at_tariffs_nano=0, stored_left_wh=0, stored_left_without_market_wh=0
+        without_market_nano=0,
+        at_tariffs_nano=0,
+        final_energy_nano=0,
+        stored_left_wh=0,
+        stored_left_without_market_wh=0,
     )
     gains = replace(gains, runs=equal)
     assert not gains.warning
@@ -188,7 +192,9 @@ def test_gains_from_unmet_needs_are_flagged(gains, tmp_path):
     colder = replace(gains, runs=gains.runs.with_columns(cold_mkh=pl.col("seed") - 2))
     assert "2 of 6" in colder.warning
     emptier = gains.runs.with_columns(stored_left_wh=0, stored_left_without_market_wh=1000)
-    assert "6 of 6" in replace(gains, runs=emptier).warning
+    assert not replace(gains, runs=emptier).warning  # The gain prices it.
+    cooler = gains.runs.with_columns(heat_left_wh=0, heat_left_without_market_wh=1000)
+    assert "6 of 6" in replace(gains, runs=cooler).warning
     assert colder.warning in colder.write_page(tmp_path).read_text(encoding="utf-8")
 
 
@@ -292,5 +298,5 @@ def test_a_comparison_with_price_series_trades_nothing_without_a_market(tmp_path
     monkeypatch.setattr(comparison, "worker_pool", here)
     without, auction = comparison.compare_markets(tmp_path, markets=["auction"]).days
     assert (without.traded_wh, set(without.gains_nano.values())) == (0, {0})
-    saved_nano = without.paid_nano - auction.paid_nano
+    saved_nano = without.paid_nano - auction.paid_nano + auction.final_energy_nano
     assert auction.gain_nano == saved_nano + auction.received_nano - without.received_nano != 0

@@ -299,6 +299,12 @@ def empty_run() -> RunResult:
     return run_result((slot(0, traded_wh=0), slot(1, traded_wh=0)), ())
 
 
+def drop_unsolved(result: RunResult) -> RunResult:
+    """Return a run without its slots that have no power flow solution."""
+    slots = tuple(slot for slot in result.slots if slot.grid is not UNSOLVED)
+    return dataclasses.replace(result, slots=slots)
+
+
 @pytest.fixture
 def full_run(trading_run: RunResult) -> RunResult:
     """The trading run with a network that curtails, homes, forecasts, a credit note, remarks.

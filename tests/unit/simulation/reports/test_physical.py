@@ -10,7 +10,7 @@ import dataclasses
 
 import msgspec
 import pytest
-from tests.unit.simulation.reports.conftest import LINE, NAN, START_S, UNSOLVED
+from tests.unit.simulation.reports.conftest import LINE, NAN, START_S, UNSOLVED, drop_unsolved
 from tests.unit.simulation.reports.pages import (
     embedded_files,
     figures_of,
@@ -73,7 +73,8 @@ def test_nothing_from_a_file_becomes_markup(full_run: RunResult) -> None:
 def test_grid_section_begins_with_a_summary(full_run: RunResult) -> None:
     assert words(parse_report(full_run), "grid").startswith(
         f"GridThe grid could not carry 1 trade in full: 0.120 kWh were curtailed, most at {LINE}. "
-        "In 1 slot the power flow found no solution. "
+        "In 1 slot the power flow found no solution, so the run's losses, voltage range and "
+        "highest loading are unknown. "
         "In 1 slot a limit was violated even with curtailment."
     )
 
@@ -131,7 +132,9 @@ def test_the_loading_plot_has_one_panel_without_curtailment(full_run: RunResult)
 
 
 def test_grid_section_lists_elements_trades_and_unsupported_parts(full_run: RunResult) -> None:
-    page = parse_report(full_run)
+    unsolved = parse_report(full_run)
+    assert "104.2" not in [cell.text[:5] for cell in unsolved.all("td")]
+    page = parse_report(drop_unsolved(full_run))
     text = words(page, "grid")
     cells = [cell.text for cell in page.all("td")]
     branches = cells.index(LINE)
@@ -149,11 +152,12 @@ def test_grid_section_lists_elements_trades_and_unsupported_parts(full_run: RunR
         LINE,
     ]
     assert f"{LINE} is loaded to 104.2 %, above 100.0 %" in text
-    assert "no solution: the grid cannot carry the load near bus-9" in text
+    assert "no solution: the grid cannot carry the load near bus-9" in words(unsolved, "grid")
     assert "curtailed by the same share" in text
     assert "3 <meters> of the file" in text
     assert "island of bus dead" in text
-    assert "solved in 1 of 2 slots" in text
+    assert "solved in 1 of 2 slots" in words(unsolved, "grid")
+    assert "Lossesn/a" in words(unsolved, "grid")
     assert "Losses0.012 kWh" in text
     assert "Net import0.400 kWh from the external grid" in text
 

@@ -196,7 +196,7 @@ def test_grid_curtailment_and_corrections_have_their_lines(full_run: RunResult) 
     full_run.timings_s["grid"] = 0.75
     text = render_table(full_run, 200)
     for fact in (
-        "0.988 to 1.012 pu, loading up to 104.2 %, losses 0.012 kWh; solved in 1 slot",
+        "no totals; solved in 1 slot of 2",
         f"0.120 kWh of 1 trade, most at {LINE}; 2 limits violated despite curtailment",
         "2 members with batteries, loads or vehicles; batteries charged 10.0 kWh",
         "discharged 9.0 kWh",

@@ -3,6 +3,7 @@
 import json
 import warnings
 from dataclasses import replace
+from datetime import date
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,7 @@ from tests.support.hourly_street import HISTORY_DAYS, describe_street
 import gridpact
 from gridpact.apps.api import choose_scenario
 from gridpact.core.errors import InputError
+from gridpact.core.model import AccountMode
 from gridpact.energy.tables.toml_table import Findings, TableReader
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.markets.bilateral.io.community import read_community_rules
@@ -92,6 +94,21 @@ def test_contracts_have_the_default_rules_of_a_real_community(written_for, tmp_p
     content = describe_pair(tmp_path, written_for, 2)
     market = market_of(choose_scenario(content, days=None, seed=None, market="bilateral"))
     assert market == read_community_rules(market, TableReader({}, Findings("")))
+
+
+@pytest.mark.parametrize(("version", "mode"), [(1, AccountMode.PREPAID), (2, AccountMode.POSTPAID)])
+def test_the_village_is_prepaid_only_in_version_1(version, mode):
+    content = {
+        "version": version,
+        "name": "village",
+        "currency": "EUR",
+        "time_zone": "Europe/Berlin",
+        "first_day": date(2016, 6, 9),
+        "tariff": {"retail": 0.32, "feed_in": 0.08, "network_fee": 0.05},
+        "profiles": {"source": "simbench"},
+    }
+    scenario = choose_scenario(content, days=None, seed=None)
+    assert {member.account.mode for member in scenario.members} == {mode}
 
 
 def test_a_chosen_rule_for_joint_defaults_stays(tmp_path):

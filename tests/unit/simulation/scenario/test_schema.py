@@ -34,6 +34,7 @@ SCHEMA = json.loads(
 OWN_NAMES = ("market.shares.", "market.participation_percent.", "market.priority.")
 """Tables whose keys are participants."""
 APPLIED_LATER = {
+    "accounts.mode": "postpaid",
     "agents.forecast": "backtested",
     "agents.planning": "local_market",
     "agents.quoting": "scarcity",

@@ -66,6 +66,7 @@ BILLS: Table[IssuedBill] = Table(
         whole("others_estimated_wh", lambda row: sum(row.estimated.others_wh.values())),
         *fields("penalties_nano"),
         *fields("at_tariffs_nano spilled_wh spilled_without_market_wh", of="result"),
+        *fields("final_energy_nano", of="result"),
     ),
 )
 """One row per day and participant, with the figures of its [gain](#gains).
@@ -207,6 +208,7 @@ MEMBERS: Table[MemberTotal] = Table(
         *fields("penalties_nano", of="account"),
         *fields("at_tariffs_nano spilled_wh spilled_without_market_wh", of="account"),
         *fields("location_fees_nano capacity_nano capacity_without_market_nano", of="account"),
+        *fields("final_energy_nano", of="account"),
     ),
 )
 """The sums of `bills` per participant, including corrections.

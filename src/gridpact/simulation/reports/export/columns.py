@@ -144,7 +144,8 @@ BRANCHES: Table[BranchPeak] = Table(
         real("loading_max_percent", lambda row: row.loading_max_percent),
     ),
 )
-"""One row per branch, with its highest loading in the run. That is empty without a rating."""
+"""One row per branch, with its highest loading in the run. That is empty without a rating,
+and if a slot has no power flow solution."""
 
 BUSES: Table[BusBand] = Table(
     "buses",
@@ -154,7 +155,8 @@ BUSES: Table[BusBand] = Table(
         *fields("vm_min_pu vm_max_pu", kind=Kind.REAL),
     ),
 )
-"""One row per bus, with its lowest and highest voltage in the run."""
+"""One row per bus, with its lowest and highest voltage in the run. Both are empty if a slot has no
+power flow solution."""
 
 
 class SlotTrade(NamedTuple):
@@ -274,10 +276,9 @@ Columns:
     heat_pump_wh, heat_wh: Electricity and heat of the [heat pump](../explanation/devices.md).
     cold_mkh: Comfort violation: thousandths of a kelvin-hour below the comfort band.
     heat_left_wh: Heat in the building at the end, relative to the start. It earns nothing.
-    unfinished_wh: Electricity that vehicles, loads and a cold building still need at the end. It is
-        on no bill.
-    stored_left_wh: Drawable energy at the end in the battery, and in vehicles beyond their need. It
-        earns nothing.
+    unfinished_wh: Electricity that vehicles, loads and a cold building still need at the end.
+    stored_left_wh: Drawable energy at the end in the battery, and in vehicles beyond their need.
+        Gains [price](#the-end-of-a-run) this and `unfinished_wh`.
 """
 
 SHORTFALLS: Table[Shortfall] = Table(

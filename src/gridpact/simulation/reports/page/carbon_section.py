@@ -14,7 +14,7 @@ from gridpact.simulation.reports.carbon.time_series import (
     store_figure,
     use_of,
 )
-from gridpact.simulation.reports.export.carbon_columns import CARBON_STATEMENTS
+from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS, CARBON_STATEMENTS
 from gridpact.simulation.reports.names import labels_of, member_name
 from gridpact.simulation.reports.page.elements import (
     Heading,
@@ -52,13 +52,16 @@ CONTRACTUAL = (
 
 def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
     """Render carbon totals, time series and one snapshot; None without carbon tracing."""
-    totals = carbon_totals(result)
-    if totals is None or result.carbon is None:
+    if result.carbon is None:
         return None
-    if not totals.slots:
-        return Section(
-            "carbon", "Carbon", tag("p", "No power flowed in any slot, so nothing was traced.")
+    totals = carbon_totals(result)
+    if totals is None:
+        untraced = counted(result.carbon.slots.count(None), "slot")
+        words = (
+            f"{untraced} could not be traced, so the run has no carbon totals. "
+            f"tables/{CARBON_SLOTS.name}.parquet lists the traced slots."
         )
+        return Section("carbon", "Carbon", tag("p", words))
     stated = bool(result.carbon.statements)
     over_time = []
     if stated:
@@ -72,7 +75,7 @@ def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
         over_time.append(("Carbon in storage", stores))
     moment, words = _draw_snapshot(result)
     body = joined(
-        tag("p", _describe_totals(result, totals)),
+        tag("p", _describe_totals(totals)),
         tag(
             "div",
             _render_physical_totals(totals),
@@ -93,19 +96,13 @@ def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
     return Section("carbon", "Carbon", body, (*(figure for _, figure in over_time), *moment))
 
 
-def _describe_totals(result: RunResult, totals: CarbonTotals) -> str:
-    missing = len(result.slots) - totals.slots
-    words = (
+def _describe_totals(totals: CarbonTotals) -> str:
+    return (
         f"Members' consumption caused {mass_text(totals.load_ug)} of CO2, "
         f"{intensity_text(totals.load_ug, totals.load_wh)} on average; imported energy had "
         f"{intensity_text(totals.imported_ug, totals.imported_wh)}. The residual of the carbon "
         f"balance is {totals.residual_ug} \N{MICRO SIGN}g."
     )
-    if missing:
-        words += (
-            f" {counted(missing, 'slot')} could not be traced; the totals cover only the others."
-        )
-    return words
 
 
 def _render_physical_totals(totals: CarbonTotals) -> Html:

@@ -96,10 +96,11 @@ def grid_section(result: RunResult, timeline: Timeline) -> Section | None:
         body = joined(tag("p", words), _render_curtailments(result), _render_violations(result))
         return Section("grid", "Grid", joined(body, pairs(_facts(result, result.grid, totals))))
     figures = (voltage_figure(result, timeline), loading_figure(result, timeline))
+    extremes = tag("div", _branches(result), _buses(result), class_="columns")
     body = joined(
         tag("p", words),
         *(plot(figure, result.scenario.name) for figure in figures),
-        tag("div", _branches(result), _buses(result), class_="columns"),
+        extremes if totals.is_complete else Html(),
         _render_curtailments(result),
         paths_part(result),
         _render_violations(result),

@@ -8,7 +8,7 @@ from types import MappingProxyType
 
 from gridpact.core.files import write_atomically
 from gridpact.core.model import RunResult
-from gridpact.core.text.markup import joined, tag
+from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import days_text
 from gridpact.simulation.reports.baseline import collect_baseline_facts
 from gridpact.simulation.reports.market import MarketReport, market_report
@@ -65,6 +65,7 @@ def report_page(result: RunResult, pages: Mapping[str, str] = NO_PAGES) -> str:
         tag(
             "main",
             energy.html,
+            tag("p", market.headline(), class_="lead brought") if market.gains_nano() else Html(),
             fact_list(market.amounts()),
             list_winners(result, market, pages),
             *(section.html for section in results),

@@ -14,10 +14,11 @@ from gridpact.core.text.amounts import (
     money_exact,
     seconds_text,
 )
-from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.markup import Html, joined, tag, text_of
 from gridpact.core.text.times import days_text, lengths_text
 from gridpact.core.version import __version__
-from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands
+from gridpact.simulation.reports.baseline import SHARES_NOTHING
+from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands, sharing_command
 from gridpact.simulation.reports.market import MarketReport
 from gridpact.simulation.reports.names import labels_of
 from gridpact.simulation.reports.page.bill_table import bills_table
@@ -36,7 +37,7 @@ from gridpact.simulation.reports.totals import (
     only_connections,
     verdict_text,
 )
-from gridpact.simulation.reports.winners import winners_lists
+from gridpact.simulation.reports.winners import describe_net_gain, sides_of, winners_lists
 
 SHOWN_S = 0.0005
 """Shortest timing that is shown; a shorter one would round to 0 ms."""
@@ -51,12 +52,9 @@ _AUTHORS = {
 
 
 def opening(result: RunResult, market: MarketReport, parts: Sequence[Section]) -> Html:
-    """Render the page header with members' gains and losses."""
+    """Render the page header with the gain in money, its baseline, and who gains and loses."""
     scenario = result.scenario
     links = (tag("a", part.title, href=f"#{part.name}") for part in parts)
-    gains_nano = market.gains_nano()
-    off_bill = market.off_bill_text()
-    brought = tag("p", market.headline(), class_="lead brought") if gains_nano else Html()
     return tag(
         "header",
         tag(
@@ -65,12 +63,30 @@ def opening(result: RunResult, market: MarketReport, parts: Sequence[Section]) -
             tag("span", f"{scenario.name} \N{MIDDLE DOT} {days_text(result)}"),
             class_="masthead",
         ),
-        tag("h1", market.winners() or market.headline()),
+        _render_gain(result, market) if market.gains_nano() else tag("h1", market.headline()),
         tag("p", _name_market(result), class_="lead"),
-        tag("p", off_bill, class_="lead") if off_bill else Html(),
-        brought,
         tag("p", market.lead(), class_="lead"),
         tag("nav", *links, aria_label="Parts of this page"),
+    )
+
+
+def _render_gain(result: RunResult, market: MarketReport) -> Html:
+    """State the gain and its baseline, and give the command for the comparison with sharing."""
+    gains_nano = market.gains_nano()
+    sides = sides_of(gains_nano.values())
+    heading = market.winners()
+    sentences = [market.off_bill_text(), SHARES_NOTHING]
+    if sides.gained and sides.lost:
+        # The winners' amount alone would overstate the gain.
+        sentences.insert(0, text_of(heading))
+        heading = describe_net_gain(gains_nano, market.member, market.currency)
+    command = sharing_command(result)
+    return tag(
+        "div",
+        tag("h1", heading),
+        tag("p", " ".join(filter(None, sentences))),
+        command_list([(command.purpose, command.line)]) if command else Html(),
+        class_="gain",
     )
 
 

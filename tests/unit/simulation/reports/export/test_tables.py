@@ -10,7 +10,7 @@ from pathlib import Path
 
 import polars as pl
 import pytest
-from tests.unit.simulation.reports.conftest import NAN, UNSOLVED
+from tests.unit.simulation.reports.conftest import NAN, UNSOLVED, drop_unsolved
 
 from gridpact import __version__
 from gridpact.core.errors import StoreError
@@ -229,7 +229,10 @@ def test_missing_folder_is_an_expected_error(trading_run: RunResult, tmp_path: P
 
 def test_json_of_the_grid_homes_forecast_and_corrections(full_run: RunResult) -> None:
     summary = json.loads(json.dumps(run_json(full_run, None), allow_nan=False))
-    assert summary["grid"] == {
+    flows = ("vm_min_pu", "vm_max_pu", "loading_max_percent", "losses_wh", "from_outside_wh")
+    solved = run_json(drop_unsolved(full_run), None)["grid"]
+    assert summary["grid"] == solved | dict.fromkeys(flows) | {"violations": 2}
+    assert solved == {
         "network": "pandapower:street.json",
         "converged_slots": 1,
         "vm_min_pu": 0.9876,
@@ -239,7 +242,7 @@ def test_json_of_the_grid_homes_forecast_and_corrections(full_run: RunResult) ->
         "from_outside_wh": 400.0,
         "curtailed_wh": 120,
         "cuts": 1,
-        "violations": 2,
+        "violations": 1,
     }
     assert summary["homes"] == {
         "count": 2,

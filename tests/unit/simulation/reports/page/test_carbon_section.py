@@ -91,10 +91,13 @@ def test_carbon_is_omitted_without_tracing(result: RunResult) -> None:
         assert len(frame_of(bare, table(name))) == 0
 
 
-def test_without_any_flow_the_part_says_so(result: RunResult) -> None:
+def test_one_untraced_slot_leaves_no_totals(result: RunResult) -> None:
     assert result.carbon is not None
-    none = replace(result.carbon, slots=(None,) * len(result.slots), statements=())
-    assert "No power flowed in any slot" in part(replace(result, carbon=none))
+    carbon = replace(result.carbon, slots=(None, *result.carbon.slots[1:]))
+    incomplete = replace(result, carbon=carbon)
+    assert carbon_totals(incomplete) is None
+    assert "kg" not in part(incomplete)
+    assert len(frame_of(incomplete, table("carbon_slots"))) == len(result.slots) - 1
 
 
 def test_bars_sum_to_the_consumption(result: RunResult) -> None:
