@@ -204,7 +204,10 @@ class TimelineSequence:
         self.apply(ImportReadings([path]))
 
     def close(self, period):
-        return self.apply(ClosePeriod(self.periods[period]), ["first_day_missing"])
+        # The edits and cancellations before a close are drawn to raise these questions.
+        edits = ["first_day_missing", "large_change", "setting_differs", "unusual_total"]
+        cancellations = ["replacement_missing", "setting_adopted"]
+        return self.apply(ClosePeriod(self.periods[period]), edits + cancellations)
 
     def accept_undated(self, period):
         """Follow a correction that has applied undated values: earlier periods stay as they are."""
