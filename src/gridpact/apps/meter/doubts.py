@@ -28,15 +28,15 @@ class Doubt(NamedTuple):
 def find_doubts(states: States) -> Iterator[Doubt]:
     """Yield the doubts that last beyond the latest message."""
     seen_ms = max((state.seen_ms for state in states.values()), default=0)
+    alive_ms = max((state.alive_ms for state in states.values()), default=0)
     if fallen := [state for state in states.values() if state.doubt_until_ms > seen_ms]:
         since_ms = min(state.doubt_since_ms for state in fallen)
         until_ms = max(state.doubt_until_ms for state in fallen)
         reason = "A register fell, so a rise might be the counter catching up, and not energy."
         yield Doubt(since_ms, until_ms, reason)
     if any(state.held for state in states.values()):
-        since_ms = max(state.alive_ms for state in states.values())
-        yield Doubt(since_ms, None, "The device shows values that do not fit its earlier ones.")
-    elif alive_ms := _find_long_standstill(states):
+        yield Doubt(alive_ms, None, "The device shows values that do not fit its earlier ones.")
+    elif _is_still(states):
         yield Doubt(alive_ms, None, "No register has changed for a day.")
 
 
@@ -58,7 +58,7 @@ def describe_fault(states: States, limits: Limits) -> str:
                 f"{format_kwh(state.last.milliwh)}. It is ignored unless it starts to rise, as a "
                 f"new meter's does. {remedy}"
             )
-    if _find_long_standstill(states):
+    if _is_still(states):
         return f"No register has changed for a day, so these slots are estimated. {remedy}"
     return ""
 
@@ -76,8 +76,6 @@ def describe_resolution(states: States, limits: Limits) -> str:
     )
 
 
-def _find_long_standstill(states: States) -> int:
-    """Return when the meter last moved, if it has stood still for over a day since; else 0."""
+def _is_still(states: States) -> bool:
     alive_ms = max((state.alive_ms for state in states.values()), default=0)
-    is_still = any(state.last.at_ms - alive_ms > MS_PER_DAY for state in states.values())
-    return alive_ms if is_still else 0
+    return any(state.last.at_ms - alive_ms > MS_PER_DAY for state in states.values())

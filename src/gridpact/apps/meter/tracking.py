@@ -60,13 +60,16 @@ def track_message(
     states: States, at_ms: int, readings: Mapping[Register, int], limits: Limits
 ) -> dict[Register, Update]:
     """Process the readings of one message; those that are not new have no update."""
-    updates, fresh, states = {}, {}, dict(states)
+    updates, fresh = {}, {}
     for register, milliwh in readings.items():
-        # After a change of the source, a first value is no energy, so that the totals do not jump.
-        if register not in states and not any(state.is_retired for state in states.values()):
-            updates[register] = start_tracking(Sample(at_ms, milliwh), limits)
-        elif at_ms > states.setdefault(register, _UNSEEN).seen_ms:
-            fresh[register] = Sample(at_ms, milliwh)
+        state = states.get(register, _UNSEEN)
+        sample = Sample(at_ms, milliwh)
+        if state is _UNSEEN and not any(other.is_retired for other in states.values()):
+            updates[register] = start_tracking(sample, limits)
+        elif not state.seen_ms:  # A new source's first value is no energy, but shows a later fall.
+            updates[register] = Update(state._replace(last=Sample(0, milliwh), held=sample))
+        elif at_ms > state.seen_ms:
+            fresh[register] = sample
     return updates | _apply_rules(states, at_ms, fresh, limits) if fresh else updates
 
 
@@ -120,7 +123,7 @@ def _continues(state: RegisterState, sample: Sample, limits: Limits, *, is_confi
 
 def _find_fall(state: RegisterState, sample: Sample, limits: Limits) -> int:
     """Return by how much a register has fallen, or the negative of its rise."""
-    fall_milliwh = 0 if state.is_retired else state.last.milliwh - sample.milliwh
+    fall_milliwh = state.last.milliwh - sample.milliwh
     return fall_milliwh if abs(fall_milliwh) > limits.scale(NOISE_MILLIWH) else 0
 
 
@@ -198,4 +201,4 @@ def _restart(state: RegisterState, sample: Sample, until_ms: int, limits: Limits
         "and counts on; the break is estimated, and after a fall so are the next 24 hours"
     )
     is_broken = not state.is_retired and not _continues(state, sample, limits, is_confirmed=True)
-    return Update(restarted, gap.boundaries, warning if is_broken else "")
+    return Update(restarted, gap.boundaries, warning if is_broken or fall_milliwh > 0 else "")

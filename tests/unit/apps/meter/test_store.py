@@ -285,6 +285,16 @@ def test_fall_after_a_plausible_high_value_withdraws_the_slots_around_it(store, 
     assert list_estimated(store) == [1, 2, 3]
 
 
+def test_fall_before_a_new_source_first_counts_is_in_doubt(tmp_path):
+    path = tmp_path / "meter.sqlite"
+    read_as(path, "day", 0, 1000)
+    with closing(MeterStore(path, LIMITS)) as store:
+        record(store, 1020, other=8000.3)
+        feed(store, 1040, 7201, lambda at_s: {"other": lag_behind({0: -3, 5000: 3})(at_s)["day"]})
+        assert [slot[0] for slot in list_slots(store) if slot[3]] == [0]
+        assert sum_import_wh(store) <= 8 * 225
+
+
 def test_one_high_value_is_ignored(store):
     feed(store, 0, 3601, lag_behind({2100: 1, 2110: -1}), 10)
     assert list_slots(store) == [(n, 225, 0, True) for n in range(4)]
