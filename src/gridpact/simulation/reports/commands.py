@@ -42,11 +42,14 @@ class Command:
 
 
 def sharing_command(result: RunResult) -> Command | None:
-    """Return the command that compares the run's market with plain sharing; None for sharing."""
+    """Return the command that compares the run's market with plain sharing.
+
+    There is none for sharing itself, or for a run without a scenario file, such as a microgrid day.
+    """
     scenario = result.scenario
-    if scenario.mechanism == "sharing":
+    path = scenario.argument
+    if path is None or scenario.mechanism == "sharing":
         return None
-    path = "SCENARIO" if scenario.argument is None else scenario.argument
     words = (PROGRAM, "compare markets", path and shlex.quote(path))
     markets = f"--market {shlex.quote(scenario.mechanism)},sharing"
     day = " on one day" if scenario.days > 1 else ""

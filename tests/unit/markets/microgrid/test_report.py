@@ -235,7 +235,7 @@ def test_a_loss_by_trade_is_called_one() -> None:
     assert "lost 0.30 EUR" in plain(page.all("h1")[0].text)
     assert "1 of 2 microgrids gained 0.20 EUR, 1 lost 0.50 EUR." in plain(page.all("p")[0].text)
     assert brought(page).endswith("4.0 kWh, which cost 0.30 EUR.")
-    assert "0.30 EUR more than without trade" in plain(page.all("dl")[1].text)
+    assert "0.30 EUR more than without trade" in plain(page.all("dl")[0].text)
 
 
 def test_page_has_the_sums_of_the_day() -> None:

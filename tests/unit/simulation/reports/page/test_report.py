@@ -83,11 +83,9 @@ def test_page_begins_with_gains_and_losses(trading_run: RunResult) -> None:
     )
 
 
-@pytest.mark.parametrize(
-    ("argument", "words"), [("", ""), ("my street", "'my street' "), (None, "SCENARIO ")]
-)
+@pytest.mark.parametrize(("argument", "words"), [("", ""), ("my street", "'my street' ")])
 def test_header_gives_the_command_that_compares_with_sharing(
-    trading_run: RunResult, argument: str | None, words: str
+    trading_run: RunResult, argument: str, words: str
 ) -> None:
     scenario = dataclasses.replace(trading_run.scenario, argument=argument)
     page = parse_report(dataclasses.replace(trading_run, scenario=scenario))
@@ -236,7 +234,7 @@ def test_links_hold_exact_csv(trading_run: RunResult) -> None:
 def test_ledger_part_says_how_to_check(trading_run: RunResult) -> None:
     commands = [element.text for element in parse_report(trading_run).all("pre")]
     root = trading_run.ledger.record_hash
-    assert commands[1:] == [
+    assert commands == [
         f"gridpact ledger audit 'out/a b/ledger' --root {root}",
         "gridpact ledger prove 'out/a b/ledger' --bill ann -o ann.proof",
         f"gridpact verify ann.proof --root {root}",
@@ -260,7 +258,7 @@ def test_deposits_that_nobody_paid_are_explained(trading_run: RunResult) -> None
 def test_options_of_commands_stay_whole(trading_run: RunResult) -> None:
     """A narrow page may break a line after a hyphen, but not inside a span."""
     options = {span.text for span in parse_report(trading_run).all("span") if "pre" in span.parents}
-    assert options == {"--market", "--root", "--bill", "-o"}
+    assert options == {"--root", "--bill", "-o"}
 
 
 def test_zero_timings_and_missing_sources_are_not_listed(trading_run: RunResult) -> None:
