@@ -84,7 +84,8 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
         StoreError: the output could not be written.
 
     Warns:
-        SettingWarning: a setting had no effect, or firm settlement gave a gain without trade.
+        SettingWarning: a setting had no effect, a member's bids were rejected, a microgrid missed
+            its storage target, or firm settlement gave a gain without trade.
     """
     check_types(
         out=(out, PATH | None), engine=(engine, str), validators=(validators, Integral | None)

@@ -101,7 +101,8 @@ def sweep(
         StoreError: writing failed; finished runs are kept.
 
     Warns:
-        SettingWarning: a setting had no effect, or firm settlement gave a gain without trade.
+        SettingWarning: a setting had no effect, a member's bids were rejected, a microgrid missed
+            its storage target, or firm settlement gave a gain without trade.
     """
     with _run_sweep(scenario, vary, out, jobs, dask, progress) as (table, _, _):
         return table.frame

@@ -231,7 +231,7 @@ class Planning(IntEnum):
 
 
 PEAK_PREMIUM_MICRO_PER_KWH = 60_000
-"""Default of `Home.peak_premium_micro_per_kwh`; `docs/adr/simulation.md` explains its size."""
+"""Default peak premium at a retail price of 0.32; `docs/adr/simulation.md` explains its size."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

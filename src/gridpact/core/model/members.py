@@ -7,7 +7,6 @@ from datetime import date
 from enum import IntEnum
 
 from gridpact.core.model.assets import (
-    PEAK_PREMIUM_MICRO_PER_KWH,
     Battery,
     DailyWindow,
     FlexibleLoad,
@@ -112,7 +111,8 @@ class HomePattern:
     vehicles: tuple[VehiclePattern, ...] = ()
     export_max_w: int | None = None
     heat_pump: HeatPump | None = None
-    peak_premium_micro_per_kwh: int = PEAK_PREMIUM_MICRO_PER_KWH
+    peak_premium_micro_per_kwh: int | None = None
+    """As in `Home`; None derives it from the scenario's prices."""
 
 
 SUN = "pv-rooftop"

@@ -11,15 +11,29 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.core.model import Storage, Turbine
-from gridpact.core.units import MICRO_PER_CURRENCY, PERMILLE, SECONDS_PER_HOUR, UWH_PER_WH
+from gridpact.core.units import (
+    PERMILLE,
+    PICO_PER_NANO,
+    QUANTITY_MAX,
+    SECONDS_PER_HOUR,
+    UWH_PER_WH,
+    ceil_divide,
+)
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from gridpact.core.model import Member, Scenario
     from gridpact.core.model.assets import Battery
 
 NO_TURBINE = Turbine(0, 0, 0)
 NO_STORAGE = Storage(0, PERMILLE, PERMILLE, 0, 0, 0, 0)
 PLANT_SUFFIX = ".plant"
+PRICE_FACTOR = 3
+"""Default penalty and price cap, as a multiple of the highest price or cost.
+
+A stored kWh can save the retail price plus a shortage cost, and charging it again has losses.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,10 +66,10 @@ class Site:
 class BargainSettings:
     """`Scenario.settings` of the microgrid market."""
 
-    end_micro_per_kwh: int = MICRO_PER_CURRENCY
-    """Penalty for stored energy that is missing at the end of a day."""
-    price_max_micro_per_kwh: int = MICRO_PER_CURRENCY
-    """Highest shortage or turbine cost that a bid may state; deposits depend on it."""
+    end_micro_per_kwh: int | None = None
+    """Penalty for stored energy that is missing at the end of a day, if set."""
+    price_max_micro_per_kwh: int | None = None
+    """Highest shortage or turbine cost that a bid may state, if set; deposits depend on it."""
     forecast_error_permille: int | None = None
     """Standard deviation of the last generation forecast's error, if set; half of it for loads."""
     forecast_news_permille: int | None = None
@@ -84,6 +98,18 @@ def explain_random_errors(scenario: Scenario) -> str:
 def site_of(member: Member) -> Site:
     """Return a member's plants and green demand; an empty site in another market."""
     return member.settings if isinstance(member.settings, Site) else Site()
+
+
+def compute_highest_cost(shortage_micro_per_kwh: int, turbine: Turbine) -> int:
+    """Return the higher of a shortage cost and a turbine's marginal cost at full power."""
+    slope = ceil_divide(2 * turbine.quadratic_pico_per_wh2 * turbine.energy_max_wh, PICO_PER_NANO)
+    return max(shortage_micro_per_kwh, turbine.linear_micro_per_kwh + slope)
+
+
+def derive_default_price(prices_micro_per_kwh: Iterable[int]) -> int:
+    """Return the default penalty and price cap of a market with these prices and costs."""
+    highest = max(map(abs, prices_micro_per_kwh), default=0)
+    return min(max(1, PRICE_FACTOR * highest), QUANTITY_MAX)
 
 
 def meters_of(member: Member) -> tuple[str, str]:
@@ -132,6 +158,17 @@ def convert_battery(battery: Battery, slot_length_s: int) -> Storage:
         content_max_uwh=_output_uwh(battery, battery.stored_max_wh),
         content_start_uwh=_output_uwh(battery, battery.stored_initial_wh),
         content_end_uwh=_output_uwh(battery, battery.stored_final_wh),
+    )
+
+
+def leave_headroom(storage: Storage) -> Storage:
+    """Lower the target of a storage that must end full by the Wh that the ledger requires.
+
+    A plan makes up a missed target in whole Wh, and these must fit below the capacity.
+    """
+    end_max_uwh = max(storage.content_min_uwh, storage.content_max_uwh - (UWH_PER_WH - 1))
+    return msgspec.structs.replace(
+        storage, content_end_uwh=min(storage.content_end_uwh, end_max_uwh)
     )
 
 

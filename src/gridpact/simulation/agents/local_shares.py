@@ -21,6 +21,7 @@ from gridpact.core.units import PPM, SECONDS_PER_DAY
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.operations.agents.slot_costs import SlotOutlook, Tier, build_tiers
 from gridpact.simulation.agents.forecast_risk import find_past_columns
+from gridpact.simulation.scenario.price_level import compute_price_scale
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.scenario.own_tariffs import MemberPrices
 
 OFFSET_MAX_MICRO_PER_KWH = 100
-"""Bound on the surcharge that breaks ties: a hundredth of a cent per kWh. It is never billed."""
+"""Bound on the surcharge that breaks ties, at a retail price of 0.32. It is never billed."""
 
 
 class LocalShares:
@@ -58,7 +59,10 @@ class LocalShares:
         self._has_market = has_market and (has_prices or scenario.version > 1)
         planning = {r: h for r, h in homes.items() if h.planning is Planning.LOCAL_MARKET}
         self._battery_rows = {row for row, home in planning.items() if home.battery is not None}
-        self._offsets = {r: _draw_offsets(scenario, h.participant_id) for r, h in planning.items()}
+        scale = float(compute_price_scale(scenario.tariff, scenario.version))
+        self._offsets = {
+            r: _draw_offsets(scenario, h.participant_id, scale) for r, h in planning.items()
+        }
         self._is_certain = scenario.forecasting is Forecasting.CERTAIN
         self._foresees_shares = self._is_certain and scenario.version > 1
         self._local_prices: dict[int, int | None] = {}
@@ -229,8 +233,8 @@ def _share_out(own_wh: IntArray, other_wh: IntArray, rows: list[int], claimants:
     return shares_wh
 
 
-def _draw_offsets(scenario: Scenario, participant_id: str) -> list[int]:
+def _draw_offsets(scenario: Scenario, participant_id: str, scale: float) -> list[int]:
     """Draw a home's surcharge for each time of day. It is constant, so that habits persist."""
     rng = Random(f"{scenario.seed}/slot-preference/{participant_id}")
     slots = SECONDS_PER_DAY // scenario.slot_length_s + 1
-    return [int(rng.random() * OFFSET_MAX_MICRO_PER_KWH) for _ in range(slots)]
+    return [round(int(rng.random() * OFFSET_MAX_MICRO_PER_KWH) * scale) for _ in range(slots)]

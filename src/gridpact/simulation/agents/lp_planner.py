@@ -56,11 +56,15 @@ class LinearPlan:
 class LinearSolver:
     """Solves horizons one at a time.
 
+    Args:
+        price_scale: factor on the cost that breaks ties, which suits a retail price of 0.32.
+
     Raises:
         InputError: HiGHS is not installed.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, price_scale: float = 1.0) -> None:
+        self._price_scale = price_scale
         try:
             import highspy
         except ImportError as error:
@@ -117,7 +121,8 @@ class LinearSolver:
         sizes = len(model.cost), len(model.row_low), len(model.matrix[2])
         form = int(highs.MatrixFormat.kColwise), int(highs.ObjSense.kMinimize), 0.0
         bounds = model.low, model.high, model.row_low, model.row_high
-        cost, is_integer = model.cost + model.delay_cost, np.zeros(len(model.cost), np.int32)
+        cost = model.cost + self._price_scale * model.delay_cost
+        is_integer = np.zeros(len(model.cost), np.int32)
         solver.passModel(*sizes, *form, cost, *bounds, *model.matrix, is_integer)
         run_solver(solver)
         status = solver.getModelStatus()

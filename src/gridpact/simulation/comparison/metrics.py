@@ -103,7 +103,7 @@ class MarketDay:
     curtailed_wh: int = 0
     spilled_wh: int = 0
     warnings: tuple[str, ...] = ()
-    """Warnings about settings that had no effect."""
+    """Warnings about settings without effect, rejected bids and missed storage targets."""
 
     @property
     def gain_nano(self) -> int:

@@ -18,8 +18,10 @@ from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import make_folder, write_atomically
 from gridpact.core.log import get_logger
 from gridpact.core.model import Phase, Profiles, Scenario, SlotState
+from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel import owner_of
+from gridpact.ledger.rules.bargain_rules import BargainRules
 from gridpact.ledger.rules.fuel_history import FUEL_LEAF, Fuel, list_fuels
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.seats import SIMULATION_PARTY, is_marked_simulated
@@ -196,6 +198,12 @@ def _open_store(folder: Path, genesis: Genesis, scenario: Scenario) -> LedgerSto
         if store.genesis.markets[0].community_rules is None:
             market = msgspec.structs.replace(genesis.markets[0], community_rules=None)
             as_begun = msgspec.structs.replace(as_begun, markets=[market])
+        rules = store.genesis.markets[0].rules
+        if isinstance(rules, BargainRules):
+            prices = rules.end_micro_per_kwh, rules.price_max_micro_per_kwh
+            if MICRO_PER_CURRENCY in prices:  # The default of both up to 0.7.0.
+                market = msgspec.structs.replace(as_begun.markets[0], rules=rules)
+                as_begun = msgspec.structs.replace(as_begun, markets=[market])
         is_same = genesis_hash(store.genesis) == genesis_hash(as_begun)
         if is_same and store.keys_with_prefix("slot/"):
             if _read_fuels(store) == build_fuels(scenario):

@@ -30,6 +30,7 @@ from gridpact.simulation.runner.plain_reference import (
 from gridpact.simulation.runner.population import Population
 from gridpact.simulation.scenario.homes import list_member_days
 from gridpact.simulation.scenario.own_tariffs import price_members
+from gridpact.simulation.scenario.price_level import compute_price_scale
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -191,12 +192,13 @@ def _adopt_plain_where_better(
 
     # The day's highest price gives the planner's reserves the benefit of the doubt.
     refill_prices = np.maximum.reduceat(tariffs[0], [first for first, _ in profiles.days], axis=1)
+    scale = float(compute_price_scale(scenario.tariff, scenario.version))
     rows = []
     outcomes = zip(candidates, list_outcomes(paired), list_outcomes(plain), strict=True)
     for row, planned, unplanned in outcomes:
         last_day = list_member_days(scenario, scenario.members[row])[-1]
         refill_price = max(0, refill_prices.item(row, last_day))
-        if is_plain_better(homes[row], planned, unplanned, refill_price):
+        if is_plain_better(homes[row], planned, unplanned, refill_price, scale):
             rows.append(row)
     paired.adopt(scenario, rows, plain)
 

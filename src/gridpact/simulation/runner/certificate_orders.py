@@ -7,12 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from fractions import Fraction
 
 from gridpact.core.model import Side
 from gridpact.core.model.certificates import DailyUse, Holding
+from gridpact.simulation.scenario.price_level import scale_default
 
 BID_MICRO_PER_KWH = 5_000
-"""Bid price of 5 currency units per MWh, typical of guarantees of origin. Offers ask half."""
+"""Bid at a retail price of 0.32: 5 per MWh, typical of guarantees of origin. Offers ask half."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,10 +27,10 @@ class SlotOrder:
     side: Side
     quantity: int
 
-    @property
-    def price_micro_per_kwh(self) -> int:
-        """Return the limit price of the order."""
-        return BID_MICRO_PER_KWH if self.side == Side.BID else BID_MICRO_PER_KWH // 2
+    def compute_price(self, scale: Fraction) -> int:
+        """Return the limit price at a scenario's price level, in micro-currency per kWh."""
+        bid = scale_default(BID_MICRO_PER_KWH, scale)
+        return bid if self.side == Side.BID else bid // 2
 
 
 def orders_of(

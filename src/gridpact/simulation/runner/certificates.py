@@ -60,6 +60,7 @@ from gridpact.operations.certificates import build_retirement, plan_issuance
 from gridpact.simulation.runner.certificate_orders import SlotOrder, orders_of
 from gridpact.simulation.runner.genesis import market_of
 from gridpact.simulation.runner.metering import EXPIRY_S, registers_wh
+from gridpact.simulation.scenario.price_level import compute_price_scale
 
 if TYPE_CHECKING:
     from gridpact.core.codec import Wire, WireType
@@ -325,13 +326,14 @@ class CertificateRun:
         goods = {
             order.place: f"{market}/{technology}/{slots[order.place].start_s}" for order in orders
         }
+        scale = compute_price_scale(self._scenario.tariff, self._scenario.version)
         # A bid that its member cannot fund is rejected, and that consumption stays uncovered.
         verdicts = await self._outbox.send(
             self._outbox.by(
                 order.member,
                 Kind.GOODS_ORDER,
                 PlaceGoodsOrder(REGISTER, goods[order.place]),
-                GoodsOrderPayload(order.side, order.price_micro_per_kwh, order.quantity, 0),
+                GoodsOrderPayload(order.side, order.compute_price(scale), order.quantity, 0),
             )
             for order in orders
         )

@@ -24,6 +24,7 @@ from gridpact.node.client.submitter import (
     TransactionRequest,
 )
 from gridpact.node.rpc.direct_reads import DirectReadEngine
+from gridpact.simulation.runner.rejected_orders import RejectedOrders
 from gridpact.simulation.runner.trade_log import TradeLog
 
 Signed = TransactionRequest | tuple[bytes, bytes]
@@ -42,6 +43,7 @@ class Outbox(Submitter):
         self.engine, self.wallet, self.market = engine, wallet, market
         self.verdicts: Counter[str] = Counter()
         """Number of submitted transactions by verdict name."""
+        self.rejected = RejectedOrders()
         self.clearing_s = 0.0
         """Total time from gate closure to the receipt of `cleared`, in seconds."""
         self.trade_log: TradeLog | None = None
@@ -105,6 +107,8 @@ class Outbox(Submitter):
         for transaction, (verdict, nonce) in zip(written, outcomes, strict=True):
             if uses_nonce(verdict):  # Callers may also sign with the wallet itself.
                 self.wallet.resume(transaction.author.party, nonce)
+            if verdict != Verdict.ACCEPTED:
+                self.rejected.count(transaction.author.party, transaction.kind, verdict)
         self._record([outcome.verdict for outcome in outcomes])
         return outcomes
 

@@ -33,12 +33,17 @@ def can_differ_from_plain(home: HomePattern, *, prices_peak: bool) -> bool:
 
 
 def is_plain_better(
-    home: HomePattern, planned: HomeOutcome, plain: HomeOutcome, refill_micro_per_kwh: int
+    home: HomePattern,
+    planned: HomeOutcome,
+    plain: HomeOutcome,
+    refill_micro_per_kwh: int,
+    price_scale: float = 1.0,
 ) -> bool:
     """Return whether the plain controller saves a cent or more, for at least the same service.
 
     Args:
         refill_micro_per_kwh: the price of the energy by which it lags behind the planner.
+        price_scale: the scenario's price level, by which the cent is multiplied.
     """
     is_colder = plain.totals.cold_mkh > planned.totals.cold_mkh
     if is_colder or _sum_missed_wh(plain.totals) > _sum_missed_wh(planned.totals):
@@ -49,7 +54,8 @@ def is_plain_better(
         cycled_wh = plain.totals.discharged_wh - planned.totals.discharged_wh
         unbilled_nano += cycled_wh * home.battery.wear_micro_per_kwh
     # A lead earns no credit. Gains price only a part of it, so a higher bill could raise the gain.
-    return planned.cost_nano - plain.cost_nano - max(0, unbilled_nano) >= NANO_PER_CENT
+    saved_nano = planned.cost_nano - plain.cost_nano - max(0, unbilled_nano)
+    return saved_nano >= NANO_PER_CENT * price_scale
 
 
 def _sum_missed_wh(totals: HomeResult) -> int:

@@ -37,6 +37,7 @@ from gridpact.simulation.scenario import homes_of, parse_zone
 from gridpact.simulation.scenario.grid_terms import build_limit_schedule
 from gridpact.simulation.scenario.homes import build_member_row, list_member_days
 from gridpact.simulation.scenario.own_tariffs import price_members
+from gridpact.simulation.scenario.price_level import compute_price_scale
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
@@ -113,7 +114,8 @@ class Population:
         self._per_day = SECONDS_PER_DAY // scenario.slot_length_s
         homes = homes_of(scenario, profiles)
         needs_solver = any(home.planning is Planning.OPTIMISED for home in homes.values())
-        solver = LinearSolver() if needs_solver else None
+        scale = compute_price_scale(scenario.tariff, scenario.version)
+        solver = LinearSolver(float(scale)) if needs_solver else None
         limits = build_limit_schedule(scenario, profiles.row)
         self._all_homes: dict[int, PlannedHome] = {}
         self._memberships: dict[int, range] = {}

@@ -7,10 +7,12 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 from gridpact.consensus.engines import ENGINES, VALIDATORS
+from gridpact.core.errors import InputError
 from gridpact.core.log import get_logger
 from gridpact.core.model import Profiles, RunResult, Scenario, SlotResult
 from gridpact.core.registry import MARKETS, load
@@ -31,6 +33,7 @@ from gridpact.simulation.runner.stored_results import RunLedger, StoredRun
 from gridpact.simulation.runner.trade_log import TradeLog
 from gridpact.simulation.runner.trader import DayTrader, Progress
 from gridpact.simulation.scenario import load_profiles
+from gridpact.simulation.scenario.market_settings import settings_reader
 
 _log = get_logger(__name__)
 
@@ -65,6 +68,9 @@ def run_scenario(
     """
     started = time.perf_counter()
     profiles = load_profiles(scenario)
+    problems = settings_reader(scenario.mechanism).check_bids(scenario, profiles)
+    if problems and scenario.version > 1:  # Version 1 must repeat earlier runs, so it only warns.
+        raise InputError(problems)
     loaded = time.perf_counter()
     load(MARKETS[scenario.mechanism].playing).prepare()
     prepared = time.perf_counter()
@@ -89,6 +95,8 @@ def run_scenario(
         result = ResultBuilder(
             scenario, profiles, slots, trader, engine, ledger, validators
         ).result()
+    rejections = trader.outbox.rejected.list_warnings(scenario.members)
+    result = replace(result, remarks=(*rejections, *result.remarks))
     ended = time.perf_counter()
     result.timings_s.update(
         inputs=loaded - started,

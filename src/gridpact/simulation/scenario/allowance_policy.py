@@ -6,9 +6,11 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model import ALLOWANCE_AUTHORITY, AllowancePolicy, AllowanceRule, LaterAllocation
 from gridpact.core.units import QUANTITY_MAX
+from gridpact.simulation.scenario.price_level import scale_default
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from fractions import Fraction
 
     from gridpact.core.model import Member
     from gridpact.energy.tables.toml_table import TableReader
@@ -34,9 +36,13 @@ Larger budgets need a larger `unit_g`.
 CYCLE_DAYS_MAX = 366
 RATE_MAX = 3_000_000
 HISTORY_MAX = 2_000
+FINE_MICRO = 100
+"""Default fine per missing allowance at a retail price of 0.32."""
 
 
-def read_allowances(top: TableReader, members: Sequence[Member]) -> AllowancePolicy | None:
+def read_allowances(
+    top: TableReader, members: Sequence[Member], price_scale: Fraction
+) -> AllowancePolicy | None:
     """Read the [allowances] policy from the file's root table `top`; None if it is absent."""
     if not top.has("allowances"):
         return None
@@ -65,7 +71,9 @@ def read_allowances(top: TableReader, members: Sequence[Member]) -> AllowancePol
         cycle_days=table.integer("cycle_days", 1, CYCLE_DAYS_MAX, default=1),
         later=later,
         rate=rates[later],
-        fine_micro=table.integer("fine_micro", 0, QUANTITY_MAX, default=100),
+        fine_micro=table.integer(
+            "fine_micro", 0, QUANTITY_MAX, default=scale_default(FINE_MICRO, price_scale)
+        ),
         contractual=table.choice("emissions", CONTRACTUAL, default="traced"),
     )
     table.finish()

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 from gridpact.core.model import DeferrablePattern, HomePattern, VehiclePattern
 from gridpact.core.model.asset_checks import home_problems
 from gridpact.core.model.assets import (
-    PEAK_PREMIUM_MICRO_PER_KWH,
     Battery,
     FlexibleLoad,
     Home,
@@ -67,7 +66,7 @@ class CommonHome:
 
     run: RunDays
     planning: Planning
-    peak_premium_micro_per_kwh: int
+    peak_premium_micro_per_kwh: int | None
     battery: Mapping[str, int] | None
     """Keys of the [battery] table; None if the table is absent."""
     battery_is_valid: bool
@@ -80,7 +79,7 @@ def read_common_home(
     """Read the planning keys of [agents] and [battery], recording problems in the readers."""
     default = "local_market" if version > 1 else "self_consumption"
     planning = agents.choice("planning", PLANNINGS, default=default)
-    premium = agents.integer(PEAK_PREMIUM, 0, QUANTITY_MAX, default=PEAK_PREMIUM_MICRO_PER_KWH)
+    premium = agents.integer(PEAK_PREMIUM, 0, QUANTITY_MAX) if agents.has(PEAK_PREMIUM) else None
     table = top.table("battery")
     if not top.has("battery") or top.faulty("battery"):
         return CommonHome(run, planning, premium, None, battery_is_valid=not top.faulty("battery"))

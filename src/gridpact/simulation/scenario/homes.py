@@ -8,10 +8,19 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.asset_checks import home_problems
-from gridpact.core.model.assets import DeferrableLoad, ElectricVehicle, Home, Stay, Window, utc_text
+from gridpact.core.model.assets import (
+    PEAK_PREMIUM_MICRO_PER_KWH,
+    DeferrableLoad,
+    ElectricVehicle,
+    Home,
+    Stay,
+    Window,
+    utc_text,
+)
 from gridpact.core.model.devices import DEFAULT_YEAR
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.calendar import midnight_s, parse_zone, row_of_days
+from gridpact.simulation.scenario.price_level import compute_price_scale, scale_default
 from gridpact.simulation.scenario.trips import draw_stay
 
 if TYPE_CHECKING:
@@ -60,9 +69,12 @@ def homes_of(scenario: Scenario, profiles: Profiles) -> dict[str, Home]:
     run = RunDays(scenario.first_day, scenario.days, zone, profiles.row)
     weather = scenario.weather or DEFAULT_YEAR
     check_weather(weather, run)
+    scale = compute_price_scale(scenario.tariff, scenario.version)
+    premium = scale_default(PEAK_PREMIUM_MICRO_PER_KWH, scale)
     return {
         member.participant_id: replace(
-            home_of(member.participant_id, member.home, own, scenario.seed), weather=weather
+            home_of(member.participant_id, member.home, own, scenario.seed, premium),
+            weather=weather,
         )
         for member in scenario.members
         if member.home is not None and (own := _narrow_to_membership(run, scenario, member))
@@ -112,8 +124,15 @@ def check_weather(weather: Weather, run: RunDays) -> None:
         raise InputError([Problem(weather.source.rpartition(" ")[0], message)])
 
 
-def home_of(participant_id: str, pattern: HomePattern, run: RunDays, seed: int = 1) -> Home:
+def home_of(
+    participant_id: str,
+    pattern: HomePattern,
+    run: RunDays,
+    seed: int = 1,
+    default_premium_micro_per_kwh: int = PEAK_PREMIUM_MICRO_PER_KWH,
+) -> Home:
     """Build one member's home for the days of a run; the seed determines its cars' trips."""
+    premium = pattern.peak_premium_micro_per_kwh
     return Home(
         participant_id=participant_id,
         planning=pattern.planning,
@@ -125,7 +144,7 @@ def home_of(participant_id: str, pattern: HomePattern, run: RunDays, seed: int =
         ),
         export_max_w=pattern.export_max_w,
         heat_pump=pattern.heat_pump,
-        peak_premium_micro_per_kwh=pattern.peak_premium_micro_per_kwh,
+        peak_premium_micro_per_kwh=default_premium_micro_per_kwh if premium is None else premium,
     )
 
 

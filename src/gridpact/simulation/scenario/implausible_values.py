@@ -82,7 +82,7 @@ def _check_prices(scenario: Scenario) -> Iterator[tuple[str, str]]:
         elif series.price == "retail" and 0 < series.factor < FACTOR_AS_RATE:
             remedy = f"to add {100 * series.factor:g} %, write {1 + series.factor:g}"
             yield f"{series.key}.factor", f"it multiplies prices by {series.factor:g}; {remedy}"
-    premiums = (m.home.peak_premium_micro_per_kwh for m in scenario.members if m.home)
+    premiums = (m.home.peak_premium_micro_per_kwh or 0 for m in scenario.members if m.home)
     regional = scenario.grid_charges.regional_micro_per_kwh if scenario.grid_charges else 0
     for key, micro_per_kwh, share in (
         ("agents.peak_premium", max(premiums, default=0), SMALL_PRICE_SHARE),

@@ -45,6 +45,7 @@ from gridpact.simulation.scenario.market_settings import (
     settings_reader,
 )
 from gridpact.simulation.scenario.members import read_members
+from gridpact.simulation.scenario.price_level import compute_price_scale
 from gridpact.simulation.scenario.profile_table import read_profile_source, read_zone
 from gridpact.simulation.scenario.profiles import load_profiles, simbench_problems
 from gridpact.simulation.scenario.series_tables import (
@@ -154,9 +155,13 @@ def check_scenario(path: str | Path, engine: str | None = None) -> ValidationRes
     problems, remarks = findings.problems, findings.remarks
     if findings.roots.isdisjoint(DATA_ROOTS):
         try:
-            remarks = [*load_profiles(scenario).remarks, *remarks]
+            profiles = load_profiles(scenario)
         except InputError as error:
             problems += error.problems
+        else:
+            remarks = [*profiles.remarks, *remarks]
+            if not problems:
+                problems += settings_reader(scenario.mechanism).check_bids(scenario, profiles)
     if not findings.problems:
         remarks = [*list_ineffective_settings(scenario, engine), *remarks]
         remarks += list_series_warnings(scenario)
@@ -226,6 +231,7 @@ def _read(
     )
     own_seed = top.integer("seed", 0, INT64_MAX, default=1)
     seed = own_seed if seed is None else seed
+    price_scale = compute_price_scale(tariff, version)
     members, forecasting = read_members(
         top,
         offered,
@@ -234,6 +240,7 @@ def _read(
         seed,
         version,
         read_member_tariff,
+        float(price_scale),
     )
     is_like_real = version > 1 and forecasting is Forecasting.BACKTESTED
     has_season = top.table("agents").has("season_days")
@@ -260,7 +267,7 @@ def _read(
         carbon=read_carbon(top.table("carbon"), path.parent, has_network=bool(policy), run=run),
         weather=read_weather(top, path.parent, profiles, run),
         certificates=read_certificates(top.table("certificates"), members),
-        allowances=read_allowances(top, members),
+        allowances=read_allowances(top, members, price_scale),
         grid_charges=read_grid_charges(
             top.table("grid_charges"), members, has_network=bool(policy)
         ),

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.errors import Problem
-    from gridpact.core.model import Scenario
+    from gridpact.core.model import Profiles, Scenario
 
 OWN_RULE = "to use a rule of your own, install it as a plug-in: see `gridpact manual extending`"
 """Remedy for the name of an unknown market."""
@@ -56,6 +56,10 @@ class SettingsReader:
 
     def problems(self, scenario: Scenario) -> Sequence[Problem]:
         """Return the problems that make a scenario unsuitable for this market."""
+        return ()
+
+    def check_bids(self, scenario: Scenario, profiles: Profiles) -> Sequence[Problem]:
+        """Return the problems for which the ledger would reject a member's bids as malformed."""
         return ()
 
 

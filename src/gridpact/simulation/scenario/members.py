@@ -122,15 +122,18 @@ def read_members(
     seed: int = 1,
     version: int = 1,
     read_tariff: Callable[[TableReader], Tariff | None] = lambda _: None,
+    price_scale: float = 1.0,
 ) -> tuple[tuple[Member, ...], Forecasting]:
     """Read all members and their forecasting method, recording problems in the reader.
 
     With SimBench profiles and no [[participant]], every load of the grid becomes a member, in ID
     order, and owns the PV plant that `simbench.owner_of_generator` assigns to it. `settings` reads
     a participant's market-specific keys, and `seed` draws the homes of [population].
+    `price_scale` multiplies the default deposit.
     """
     accounts, agents = top.table("accounts"), top.table("agents")
-    default_account = DEFAULT_ACCOUNT
+    deposit_micro = round(DEFAULT_ACCOUNT.deposit_micro * price_scale)
+    default_account = replace(DEFAULT_ACCOUNT, deposit_micro=deposit_micro)
     is_generated = top.has("population")
     if version >= 2 or offered.of_grid is False or is_generated:
         # Real members are billed after metering, and simulated ones stop bidding without money.

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.model import FeePayer, Forecasting, Quoting, Settlement, TieRule
-from gridpact.core.model.assets import PEAK_PREMIUM_MICRO_PER_KWH, Planning
+from gridpact.core.model.assets import Planning
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.model.grid_terms import list_controllable_w
 from gridpact.core.model.scenario import CertificatePolicy
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from gridpact.core.model import AgentPolicy, HomePattern, Member, RunResult, Scenario
     from gridpact.core.model.assets import Battery
 
+REJECTED = " rejected because "
+MISSED_TARGET = " missed its final charge "
 NO_EFFECT = " has no effect: "
 _PREMIUM = "certificates.premium_micro_per_kwh"
 _MISSING = {
@@ -358,7 +360,7 @@ SETTINGS = (
     ),
     _Row(
         "agents.peak_premium_micro_per_kwh",
-        _any_home(lambda home: home.peak_premium_micro_per_kwh != PEAK_PREMIUM_MICRO_PER_KWH),
+        _any_home(lambda home: home.peak_premium_micro_per_kwh is not None),
         (
             _PLANS,
             _when(
@@ -414,7 +416,8 @@ def list_ineffective_settings(
 def is_about_setting(warn: str) -> bool:
     """Return whether a remark of a run is a warning about a setting."""
     starts = (f"{row.key}{row.consequence}" for row in SETTINGS)
-    return IMPLAUSIBLE in warn or NO_EFFECT.rstrip(": ") in warn or warn.startswith(tuple(starts))
+    phrases = IMPLAUSIBLE, NO_EFFECT.rstrip(": "), REJECTED, MISSED_TARGET
+    return any(phrase in warn for phrase in phrases) or warn.startswith(tuple(starts))
 
 
 def list_idle_settings(result: RunResult) -> list[str]:

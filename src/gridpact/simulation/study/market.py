@@ -8,7 +8,15 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.model import AccountMode, Phase, Settlement, SharedEnergy, Side, SlotState
+from gridpact.core.model import (
+    AccountMode,
+    Phase,
+    Settlement,
+    SharedEnergy,
+    Side,
+    SlotState,
+    Verdict,
+)
 from gridpact.core.model.preferences import SellerChoice
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.units import QUANTITY_MAX
@@ -19,8 +27,10 @@ from gridpact.ledger.orderbook.orders import BookTerms, Orders, Senders, ValidOr
 from gridpact.ledger.orderbook.rules import book_name
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
 from gridpact.ledger.rules.tariffs import leaves_room
+from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 from gridpact.simulation.runner.genesis import has_community_rules
+from gridpact.simulation.runner.rejected_orders import RejectedOrders
 from gridpact.simulation.study.coverage import MONEY_MAX_NANO, NotCoveredError
 from gridpact.simulation.study.loop import SlotClearing
 from gridpact.simulation.study.metered_rule import settle_by_rule
@@ -88,6 +98,7 @@ class ArrayMarket:
         """Balance plus credit limit."""
         self._corrections_nano = np.zeros(len(members), np.int64)
         """Corrections for late readings, which reach the balances when the day is final."""
+        self.rejected = RejectedOrders()
 
     def clear(self, slot: Slot, tariff: SlotTariff, quotes: QuoteColumns) -> SlotClearing:
         """Accept the orders that the accounts cover, and match them."""
@@ -99,6 +110,8 @@ class ArrayMarket:
         is_offer = quotes.energy_wh > 0
         escrow_nano = self._compute_exposure(is_offer, quotes, tariff) * energy_wh
         is_funded = escrow_nano <= self.headroom_nano[quotes.row]
+        for name in self._names[quotes.row[~is_funded]]:
+            self.rejected.count(name, Kind.ORDER, Verdict.INSUFFICIENT_FUNDS)
         ordered_wh = np.zeros(members, np.int64)
         ordered_wh[quotes.row] = quotes.energy_wh * is_funded
         bids, offers = (is_funded & ~is_offer).nonzero()[0], (is_funded & is_offer).nonzero()[0]

@@ -184,6 +184,7 @@ class _ArrayStudy:
             warnings=(
                 *filter(is_about_missing_data, profiles.remarks),
                 *list_collapse_warnings(grid_slots["vm_min_pu"].null_count()),
+                *self._market.rejected.list_warnings(scenario.members),
                 *list_ineffective_settings(scenario, MEMORY, 1),
                 *filter(is_about_setting, profiles.remarks),
                 *filter(is_about_setting, series_remarks),

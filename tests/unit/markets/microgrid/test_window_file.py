@@ -110,7 +110,11 @@ def test_the_price_of_missing_energy_may_be_left_out(tmp_path: Path) -> None:
     del document["end_price_usd_per_kwh"]
     path = tmp_path / "short.json"
     path.write_text(json.dumps(document))
-    assert load_microgrids(path).terms.end_micro_per_kwh == 1_000_000
+    terms = load_microgrids(path).terms
+    assert terms.end_micro_per_kwh >= 3 * max(terms.retail_micro_per_kwh)
+    document["retail_usd_per_kwh"][0] = 50
+    path.write_text(json.dumps(document))
+    assert load_microgrids(path).terms.end_micro_per_kwh == 150_000_000
 
 
 def in_steps(document: dict[str, Any], *losses: float, share: float = 0.25) -> list[dict[str, Any]]:

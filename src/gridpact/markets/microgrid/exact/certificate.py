@@ -68,8 +68,13 @@ def certificate_of(
 def within_limit(window: Window, solution: Solution) -> Solution:
     """Clip the duals to the range that can be checked in 64 bits."""
     limit = dual_limit(window)
-    duals, balance = solution.duals.clip(-limit, limit), solution.balance.clip(-limit, limit)
-    return Solution(solution.plan, duals, balance)
+    duals = solution.duals.copy()
+    # Without green energy, a solver's POWER and GREEN duals drift apart, to 40 times the price.
+    # Clipping both would lose their difference. A POWER dual above retail never raises the bound.
+    is_clipped = (abs(duals) > limit).any(axis=0)
+    power = duals[Row.POWER]
+    duals[Row.POWER] = np.where(is_clipped, np.minimum(power, window.retail_pico), power)
+    return Solution(solution.plan, duals.clip(-limit, limit), solution.balance.clip(-limit, limit))
 
 
 def _idle_at_zero(window: Window, solution: Solution) -> Solution:

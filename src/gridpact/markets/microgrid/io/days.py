@@ -25,10 +25,21 @@ from gridpact.core.model import (
     Tariff,
     TieRule,
 )
-from gridpact.core.units import SECONDS_PER_HOUR, UWH_PER_WH
+from gridpact.core.units import (
+    MICRO_PER_CURRENCY,
+    QUANTITY_MAX,
+    SECONDS_PER_HOUR,
+    UWH_PER_WH,
+    ceil_divide,
+)
 from gridpact.markets.microgrid.demand_steps import lower_steps
 from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
-from gridpact.markets.microgrid.settings import BargainSettings, Site, SiteStep
+from gridpact.markets.microgrid.settings import (
+    BargainSettings,
+    Site,
+    SiteStep,
+    compute_highest_cost,
+)
 from gridpact.simulation.scenario.loader import builtin_scenario
 from gridpact.simulation.scenario.market_settings import ORDERS_PER_SLOT
 from gridpact.simulation.scenario.members import DEFAULT_AGENT
@@ -44,7 +55,9 @@ BUILT_IN = ("aeps22", "rural-quarters", "rural-quarters-v1")
 QUARTERS = 4
 NAMES = ("north", "east", "south", "west")
 ACCOUNT = AccountPolicy(AccountMode.PREPAID, limit_micro=0, deposit_micro=200_000 * 10**6)
-"""Deposit that covers the hourly liabilities of a megawatt-scale microgrid."""
+"""Deposit that covers the hourly liabilities of a megawatt-scale microgrid, at prices up to 1."""
+DEPOSIT_FACTOR_MAX = 50
+"""Largest multiple of it. That covers any admissible bid, and 512 such deposits fit in 64 bits."""
 
 
 def microgrid_scenario(source: Path | None, days: int = 1) -> Scenario:
@@ -111,6 +124,12 @@ def _of_window(window: MicrogridWindow, name: str, days: int, sources: tuple[str
         )
         for bid in window.bids
     ]
+    # A window file cannot set the price cap or the deposit, so both grow with its prices.
+    costs = (compute_highest_cost(site.shortage_micro_per_kwh, site.turbine) for site in sites)
+    price_max = min(max(MICRO_PER_CURRENCY, *costs), QUANTITY_MAX)
+    tariff = map(abs, [*terms.retail_micro_per_kwh, *terms.feed_in_micro_per_kwh])
+    units = ceil_divide(max(price_max, terms.end_micro_per_kwh, *tariff), MICRO_PER_CURRENCY)
+    account = replace(ACCOUNT, deposit_micro=min(units, DEPOSIT_FACTOR_MAX) * ACCOUNT.deposit_micro)
     return Scenario(
         name=name,
         seed=1,
@@ -127,13 +146,17 @@ def _of_window(window: MicrogridWindow, name: str, days: int, sources: tuple[str
             "local", terms.retail_micro_per_kwh[0], terms.feed_in_micro_per_kwh[0], fee, ()
         ),
         profiles=profiles,
-        members=_members(names, sites),
+        members=_members(names, sites, account),
         mechanism="microgrid",
-        settings=BargainSettings(end_micro_per_kwh=terms.end_micro_per_kwh),
+        settings=BargainSettings(
+            end_micro_per_kwh=terms.end_micro_per_kwh, price_max_micro_per_kwh=price_max
+        ),
     )
 
 
-def _members(names: list[str], sites: list[Site]) -> tuple[Member, ...]:
+def _members(
+    names: list[str], sites: list[Site], account: AccountPolicy = ACCOUNT
+) -> tuple[Member, ...]:
     return tuple(
         Member(
             participant_id=name,
@@ -142,7 +165,7 @@ def _members(names: list[str], sites: list[Site]) -> tuple[Member, ...]:
             pv_column="",
             load_nominal_w=0,
             pv_nominal_w=0,
-            account=ACCOUNT,
+            account=account,
             agent=DEFAULT_AGENT,
             settings=site,
         )

@@ -7,13 +7,15 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem
 from gridpact.core.model.microgrids import PERIODS_MAX, STEPS_MAX
-from gridpact.core.units import PERMILLE, PICO_PER_NANO, QUANTITY_MAX
+from gridpact.core.units import PERMILLE, QUANTITY_MAX
+from gridpact.markets.microgrid.io.admission import list_bid_problems
+from gridpact.markets.microgrid.io.default_prices import resolve_prices
 from gridpact.markets.microgrid.rules import LONGEST_DAY_S, PLACES_MAX
 from gridpact.markets.microgrid.settings import (
     BargainSettings,
     Site,
     SiteStep,
-    bargaining_of,
+    compute_highest_cost,
     explain_random_errors,
     meters_of,
     site_of,
@@ -24,7 +26,7 @@ from gridpact.simulation.scenario.market_settings import OF_ORDERS, SettingsRead
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gridpact.core.model import Member, Scenario
+    from gridpact.core.model import Member, Profiles, Scenario
     from gridpact.energy.tables.toml_table import TableReader
 
 SQUARE_MAX = 2**13
@@ -34,7 +36,6 @@ With this limit, the cost still fits into a bid for slots as short as half a min
 """
 OF_HOMES = ("planning", "quoting", "shade_max_percent")
 OWN_RULES = "microgrids have their own planning and bidding rules"
-DEFAULTS = BargainSettings()
 
 
 class MicrogridSettings(SettingsReader):
@@ -47,18 +48,14 @@ class MicrogridSettings(SettingsReader):
         market.refuse(OF_ORDERS, "microgrids bid costs and limits, not orders")
         agents.refuse(OF_HOMES, OWN_RULES)
 
-        def read_error(key: str) -> int | None:
-            return market.integer(key, 0, PERMILLE) if market.has(key) else None
+        def read(key: str, low: int, high: int) -> int | None:
+            return market.integer(key, low, high) if market.has(key) else None
 
         return BargainSettings(
-            end_micro_per_kwh=market.integer(
-                "end_micro_per_kwh", 0, QUANTITY_MAX, default=DEFAULTS.end_micro_per_kwh
-            ),
-            price_max_micro_per_kwh=market.integer(
-                "price_max_micro_per_kwh", 1, QUANTITY_MAX, default=DEFAULTS.price_max_micro_per_kwh
-            ),
-            forecast_error_permille=read_error("forecast_error_permille"),
-            forecast_news_permille=read_error("forecast_news_permille"),
+            end_micro_per_kwh=read("end_micro_per_kwh", 0, QUANTITY_MAX),
+            price_max_micro_per_kwh=read("price_max_micro_per_kwh", 1, QUANTITY_MAX),
+            forecast_error_permille=read("forecast_error_permille", 0, PERMILLE),
+            forecast_news_permille=read("forecast_news_permille", 0, PERMILLE),
         )
 
     def member(self, row: TableReader, slot_length_s: int) -> Site:
@@ -112,12 +109,10 @@ class MicrogridSettings(SettingsReader):
         ids = {member.participant_id for member in scenario.members}
         for member in scenario.members:
             errors.extend(_member_problems(member, ids))
-        price_max = bargaining_of(scenario).price_max_micro_per_kwh
+        price_max = resolve_prices(scenario).price_max_micro_per_kwh
         for member in scenario.members:
             site = site_of(member)
-            turbine = site.turbine
-            slope = 2 * turbine.quadratic_pico_per_wh2 * turbine.energy_max_wh // PICO_PER_NANO
-            highest_price = max(site.shortage_micro_per_kwh, turbine.linear_micro_per_kwh + slope)
+            highest_price = compute_highest_cost(site.shortage_micro_per_kwh, site.turbine)
             if highest_price > price_max:
                 errors.append(
                     Problem(
@@ -128,6 +123,10 @@ class MicrogridSettings(SettingsReader):
                     )
                 )
         return errors
+
+    def check_bids(self, scenario: Scenario, profiles: Profiles) -> list[Problem]:
+        """Report microgrids whose bids are too large, or lack headroom in version 1."""
+        return list(list_bid_problems(scenario, profiles))
 
 
 def _lower_steps(table: TableReader, site: Site) -> tuple[SiteStep, ...]:

@@ -24,12 +24,16 @@ from gridpact.core.model.microgrids import (
 from gridpact.core.quantize import whole_from_decimal
 from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX, UWH_PER_KWH, WH_PER_KWH
 from gridpact.markets.microgrid.demand_steps import fit_steps, with_steps
+from gridpact.markets.microgrid.settings import (
+    compute_highest_cost,
+    derive_default_price,
+    leave_headroom,
+)
 
 PICO_PER_WH2 = 10**6
 """Pico-currency per Wh^2 in one currency per kWh^2."""
 CONTENT_MAX_KWH = 2 * 10**9
-END_MICRO_PER_KWH = MICRO_PER_CURRENCY
-"""Default penalty for stored energy that is missing at the end of the window."""
+END_PRICE = "end_price_usd_per_kwh"
 LOSS = "shortage_loss_usd_per_kwh"
 DIGITS_MAX = 40
 """Largest decimal exponent; the exact value of a larger number could exhaust the memory."""
@@ -94,18 +98,8 @@ class _Reader:
             self.whole(f"storage_efficiency.{name}", efficiency, 1000, low=1, high=1000)
             for name in ("charge", "discharge")
         ]
-        terms = MicrogridTerms(
-            retail_micro_per_kwh=retail,
-            feed_in_micro_per_kwh=[feed_in] * periods,
-            fee_per_side_micro_per_kwh=self.whole(
-                "network_fee_per_side_usd_per_kwh", top, MICRO_PER_CURRENCY
-            ),
-            end_micro_per_kwh=(
-                self.whole("end_price_usd_per_kwh", top, MICRO_PER_CURRENCY)
-                if "end_price_usd_per_kwh" in top
-                else END_MICRO_PER_KWH
-            ),
-        )
+        fee = self.whole("network_fee_per_side_usd_per_kwh", top, MICRO_PER_CURRENCY)
+        end = self.whole(END_PRICE, top, MICRO_PER_CURRENCY) if END_PRICE in top else None
         listed = top.get("microgrids")
         if not isinstance(listed, list) or not listed:
             self.note("microgrids", "must be a list of at least one microgrid")
@@ -120,6 +114,10 @@ class _Reader:
                     f"{where}.id", f"{ids[-1]!r} is not a unique name; give each microgrid its own"
                 )
             bids.append(self.bid(where, table, periods, step, permille))
+        if end is None:
+            costs = (compute_highest_cost(bid.shortage_micro_per_kwh, bid.turbine) for bid in bids)
+            end = derive_default_price([*retail, feed_in, *costs])
+        terms = MicrogridTerms(retail, [feed_in] * periods, fee, end)
         return MicrogridWindow(tuple(ids), terms, tuple(bids))
 
     def bid(
@@ -172,14 +170,16 @@ class _Reader:
                 ),
                 energy_max_wh=self.whole(f"{where}.turbine.p_max_kw", turbine, wh),
             ),
-            storage=Storage(
-                energy_max_wh=self.whole(f"{where}.storage.p_max_kw", storage, wh),
-                charge_permille=charge,
-                discharge_permille=discharge,
-                content_min_uwh=low,
-                content_max_uwh=high,
-                content_start_uwh=content["e_start_kwh"],
-                content_end_uwh=content["e_end_min_kwh"],
+            storage=leave_headroom(
+                Storage(
+                    energy_max_wh=self.whole(f"{where}.storage.p_max_kw", storage, wh),
+                    charge_permille=charge,
+                    discharge_permille=discharge,
+                    content_min_uwh=low,
+                    content_max_uwh=high,
+                    content_start_uwh=content["e_start_kwh"],
+                    content_end_uwh=content["e_end_min_kwh"],
+                )
             ),
         )
         stated = series["green_demand_kw"]

@@ -12,12 +12,14 @@ from gridpact.core.model import MicrogridBid, MicrogridTerms
 from gridpact.core.units import PERMILLE
 from gridpact.markets.microgrid.agents.bids import build_bid
 from gridpact.markets.microgrid.agents.own_costs import apply_own_prices
+from gridpact.markets.microgrid.io.default_prices import BargainPrices, resolve_prices
 from gridpact.markets.microgrid.network_fee import halve_fee
 from gridpact.markets.microgrid.settings import (
     BargainSettings,
     bargaining_of,
     explain_random_errors,
     in_slot,
+    leave_headroom,
     site_of,
     storage_of,
 )
@@ -36,7 +38,7 @@ from gridpact.simulation.scenario.own_tariffs import MemberPrices, price_members
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.model import Profiles, Scenario, SlotPrices
+    from gridpact.core.model import Profiles, Scenario, SlotPrices, Storage
     from gridpact.core.quantize import IntArray
 
 
@@ -53,6 +55,18 @@ class Data:
     def own_prices(self) -> MemberPrices | None:
         """The members' supplier prices; None if all have the scenario's tariff."""
         return price_members(self.scenario, self.profiles)
+
+    @cached_property
+    def bargain_prices(self) -> BargainPrices:
+        """The market's penalty and price cap."""
+        return resolve_prices(self.scenario)
+
+    @cached_property
+    def storages(self) -> list[Storage]:
+        """Each microgrid's storage as its bids state it."""
+        scenario = self.scenario
+        storages = [storage_of(member, scenario.slot_length_s) for member in scenario.members]
+        return list(map(leave_headroom, storages)) if scenario.version > 1 else storages
 
     @cached_property
     def forecasts(self) -> SiteForecasts | None:
@@ -74,7 +88,7 @@ class Data:
             retail_micro_per_kwh=[price.retail_micro_per_kwh for price in window],
             feed_in_micro_per_kwh=[price.feed_in_micro_per_kwh for price in window],
             fee_per_side_micro_per_kwh=halve_fee(fee) if self.scenario.version > 1 else fee,
-            end_micro_per_kwh=bargaining_of(self.scenario).end_micro_per_kwh,
+            end_micro_per_kwh=self.bargain_prices.end_micro_per_kwh,
         )
 
     def truth(self, first: int, end: int) -> list[MicrogridBid]:
@@ -91,7 +105,7 @@ class Data:
         return [
             build_bid(
                 site_of(member),
-                storage_of(member, self.scenario.slot_length_s),
+                self.storages[row],
                 load_wh[row].tolist(),
                 renewable_wh[row].tolist(),
                 first,
@@ -140,7 +154,7 @@ class Day:
     def price_bids(self, index: int, bids: Sequence[MicrogridBid]) -> list[MicrogridBid]:
         """Return the bids for the rest of the day with the prices of members' own suppliers."""
         data, priced = self._data, list(bids)
-        price_max = bargaining_of(data.scenario).price_max_micro_per_kwh
+        price_max = data.bargain_prices.price_max_micro_per_kwh
         for row in data.own_prices.rows if data.own_prices else ():
             own = [data.get_prices(row, later) for later in range(index, self.end)]
             priced[row] = apply_own_prices(bids[row], data.prices[index : self.end], own, price_max)

@@ -21,14 +21,16 @@ from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import PlaceBid
 from gridpact.markets.microgrid.agents.bids import build_bid_transaction
 from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT
+from gridpact.markets.microgrid.io.default_prices import resolve_prices
 from gridpact.markets.microgrid.outcome import MicrogridOutcome, MicrogridSlot
 from gridpact.markets.microgrid.rules import BargainRules
-from gridpact.markets.microgrid.settings import NO_STORAGE, NO_TURBINE, bargaining_of, meters_of
+from gridpact.markets.microgrid.settings import NO_STORAGE, NO_TURBINE, meters_of
 from gridpact.markets.microgrid.settlement import NO_AGREEMENT, MicrogridReading, charged_wh
 from gridpact.markets.microgrid.simulated.costs import compute_net_wh, slot_costs
 from gridpact.markets.microgrid.simulated.days import Data, Day
 from gridpact.markets.microgrid.simulated.leaders import NO_BIDS, SolvedSlot, clear_by_leaders
 from gridpact.markets.microgrid.simulated.paired_run import simulate_paired_run
+from gridpact.markets.microgrid.simulated.storage_targets import list_missed_targets
 from gridpact.simulation.runner.market_agents import (
     NOTHING_COMPARED,
     AgentResults,
@@ -37,7 +39,6 @@ from gridpact.simulation.runner.market_agents import (
     PhysicalFlows,
 )
 from gridpact.simulation.runner.outbox import SolverJobError
-from gridpact.simulation.runner.unfunded_orders import DryAccounts
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -67,9 +68,7 @@ class MicrogridAgents:
     ) -> None:
         self._data = Data(scenario, profiles, prices)
         self._outbox = outbox
-        self._members = scenario.members
         self._names = [member.participant_id for member in scenario.members]
-        self._dry = DryAccounts()
         self._has_net_meters = scenario.version > 1
         """Whether one meter sits at each connection, instead of one each at plant and load."""
         self.meters = [
@@ -94,9 +93,9 @@ class MicrogridAgents:
     @staticmethod
     def market(scenario: Scenario) -> Market:
         """Return the market definition for the genesis file."""
-        settings = bargaining_of(scenario)
+        prices = resolve_prices(scenario)
         rules = BargainRules(
-            GAP_PPB_DEFAULT, settings.price_max_micro_per_kwh, settings.end_micro_per_kwh, []
+            GAP_PPB_DEFAULT, prices.price_max_micro_per_kwh, prices.end_micro_per_kwh, []
         )
         return Market(
             scenario.market_id,
@@ -165,13 +164,12 @@ class MicrogridAgents:
         rows = (row for row, is_member in enumerate(self._day.is_member) if is_member)
         order = sorted(rows, key=self._names.__getitem__)
         body = PlaceBid(self._outbox.market, slot.start_s)
-        verdicts = await self._outbox.send(
+        await self._outbox.send(
             self._outbox.by(
                 self._names[row], *build_bid_transaction(body, bids[row]), expiry_s=slot.start_s
             )
             for row in order
         )
-        self._dry.count((self._names[row] for row in order), verdicts)
 
     def deliver_offline(self, index: int) -> PhysicalFlows:
         """Operate every microgrid without an agreement."""
@@ -227,7 +225,7 @@ class MicrogridAgents:
             forecast=NOTHING_COMPARED,
             remarks=(
                 *([NO_READINGS] if forecasts and forecasts.lacked_readings else []),
-                *self._dry.list_warnings(self._members, "bid"),
+                *list_missed_targets(self._data, self._slots),
                 *(
                     f"nobody traded in the slot of {utc_text(slot.start_s)}: {result.refused}"
                     for slot, result in starts

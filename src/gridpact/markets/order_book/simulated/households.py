@@ -119,8 +119,7 @@ class OrderBookAgents(HouseholdAgents):
 
     def outcome(self) -> AgentResults:
         """Return the busiest order book, the households' results and the forecast accuracy."""
-        warnings = [*self._orders.dry.list_warnings(self._members, "order")]
-        warnings += self._strategies.list_warnings()
+        warnings = list(self._strategies.list_warnings())
         if self._population.unlearned_days:
             warnings.append(
                 f"{self._population.unlearned_days} of {self._population.days} days were "

@@ -21,7 +21,6 @@ from gridpact.ledger.rules.transactions import (
 from gridpact.node.client.submitter import TransactionRequest
 from gridpact.operations.agents.quoting import quoted_by_limits
 from gridpact.simulation.runner.quoter import Quoter
-from gridpact.simulation.runner.unfunded_orders import DryAccounts
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -51,7 +50,6 @@ class OrderSender(Quoter):
         self.standing: LimitSource | None = None
         self.reprice: Callable[[list[PlacedOrder]], list[PlacedOrder]] = list
         """Replaces the prices of the members with a strategy of their own."""
-        self.dry = DryAccounts()
         self.gates = scenario.gates or MARKETS[scenario.mechanism].gates
         self.sealed = scenario.sealed_deposit_micro > 0
         """Whether orders are sealed until gate closure."""
@@ -92,7 +90,6 @@ class OrderSender(Quoter):
                 )
                 for quote in new
             )
-            self.dry.count((quote.participant_id for quote in new), verdicts)
             sent = zip(new, verdicts, strict=True)
             accepted = {
                 quote.participant_id for quote, verdict in sent if verdict == Verdict.ACCEPTED
@@ -127,8 +124,6 @@ class OrderSender(Quoter):
             quoted.append((quote, salt))
             sent.append(self._outbox.by(sender, Kind.SEALED_ORDER, body, expiry_s=start_s))
         outcomes = await self._outbox.submit(sent)
-        verdicts = (outcome.verdict for outcome in outcomes)
-        self.dry.count((quote.participant_id for quote in orders), verdicts)
         return [
             _SealedOrder(quote, nonce, salt)
             for (quote, salt), (verdict, nonce) in zip(quoted, outcomes, strict=True)
@@ -138,10 +133,7 @@ class OrderSender(Quoter):
     async def reveal(self, index: int) -> None:
         """Reveal the slot's sealed orders after gate closure."""
         start_s = self._profiles.slots[index].start_s
-        verdicts = await self._outbox.send(
-            self._revelation(pending, start_s) for pending in self._pending
-        )
-        self.dry.count((pending.quote.participant_id for pending in self._pending), verdicts)
+        await self._outbox.send(self._revelation(pending, start_s) for pending in self._pending)
         self._pending = []
 
     def _revelation(self, order: _SealedOrder, start_s: int) -> TransactionRequest:
