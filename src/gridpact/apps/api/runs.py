@@ -13,7 +13,7 @@ from gridpact.apps.api.functions import Function, Strategies, add_functions, hid
 from gridpact.apps.api.results import Result
 from gridpact.apps.api.run_folder import LEDGER, run_into_folder
 from gridpact.apps.api.version_notice import note_old_version
-from gridpact.consensus.engines import ENGINES
+from gridpact.consensus.engines import check_engine
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import CertificatePolicy, RunResult, Scenario
@@ -90,7 +90,7 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
     check_types(
         out=(out, PATH | None), engine=(engine, str), validators=(validators, Integral | None)
     )
-    problems = _check_engine(engine, validators)
+    problems = check_engine(engine, validators)
     name, rule = (market, None) if isinstance(market, str) else (None, market)
     chosen = choose_scenario(
         scenario, days=days, seed=seed, market=name, certificates=certificates, problems=problems
@@ -209,14 +209,6 @@ def choose_scenario(
         seed=chosen.seed if seed is None else seed,
         certificates=policy,
     )
-
-
-def _check_engine(engine: str, validators: int | None) -> list[Problem]:
-    if engine not in ENGINES:
-        return [Problem("engine", f"{engine!r} is not one of: {', '.join(ENGINES)}")]
-    if ENGINES[engine].network and validators is not None and validators < 1:
-        return [Problem("validators", f"{validators} is too few for {engine}; pass 1 or more")]
-    return []
 
 
 def _is_microgrid_day(scenario: str | Path | Scenario | None) -> bool:

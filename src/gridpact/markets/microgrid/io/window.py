@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import DATA_BYTES_MAX, read_bytes
 from gridpact.core.model.microgrids import (
     PERIODS_MAX,
     STEPS_MAX,
@@ -59,7 +60,10 @@ def load_microgrids(path: Path) -> MicrogridWindow:
     """
     try:
         document = json.loads(
-            path.read_bytes(), parse_float=Decimal, parse_int=Decimal, parse_constant=Decimal
+            read_bytes(path, DATA_BYTES_MAX),
+            parse_float=Decimal,
+            parse_int=Decimal,
+            parse_constant=Decimal,
         )
     except (OSError, ValueError, ArithmeticError, RecursionError) as error:
         message = f"cannot be read: {error}; give a JSON file"
