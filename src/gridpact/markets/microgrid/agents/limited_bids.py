@@ -11,7 +11,6 @@ from gridpact.core.units import W_PER_KW
 from gridpact.ledger.rules.device_limits import get_rating
 from gridpact.markets.microgrid.agents.bids import build_bid
 from gridpact.markets.microgrid.bid_limits import FirstPeriod, fit_period
-from gridpact.markets.microgrid.settings import leave_headroom
 from gridpact.operations.duty import OverdueWork
 
 if TYPE_CHECKING:
@@ -34,7 +33,7 @@ def build_limited_bid(
     first = fit_period(context.view, context.market, context.member, start_s, wanted)
     bid = build_bid(
         site,
-        replace(leave_headroom(storage), energy_max_wh=first.storage_wh),
+        replace(storage, energy_max_wh=first.storage_wh),
         [first.load_wh, *later_load_wh],
         [first.renewable_wh, *later_renewable_wh],
     )
