@@ -131,6 +131,7 @@ class _CodePickler(pickle.Pickler):
         if isinstance(obj, type):
             # Python's own entries, such as `__dict__`, are neither code nor the user's data.
             own = {k: v for k, v in vars(obj).items() if callable(v) or not k.startswith(_INTERNAL)}
+            own.pop("__annotate_func__", None)  # Python 3.14's; its closure holds those entries.
             return obj.__qualname__, (obj.__bases__, own) if is_own else obj.__module__
         used = sorted(set(_list_names(obj.__code__))) if is_own else []
         self._names.update(used)

@@ -80,7 +80,7 @@ def open_store(folder: Path) -> Iterator[WitnessStore]:
     with store_errors(path.parent):
         if not path.exists():
             path.touch(OWNER_ONLY)
-        with closing(sqlite3.connect(path, LOCK_WAIT_S, isolation_level=None)) as db:
+        with closing(sqlite3.connect(path, timeout=LOCK_WAIT_S, isolation_level=None)) as db:
             # Without the second setting, erased values would stay in free pages of the file.
             db.executescript("PRAGMA foreign_keys = ON; PRAGMA secure_delete = ON")
             if not db.execute("PRAGMA user_version").fetchone()[0]:
