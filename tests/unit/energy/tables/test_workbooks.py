@@ -1,5 +1,6 @@
 """Workbooks: the choice of sheets, and the limits of every file format."""
 
+import ctypes
 import os
 import select
 import signal
@@ -19,6 +20,8 @@ from gridpact.energy.tables import limits, sheet_process
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table, open_tables
 
+PIDFD_OPEN = 434
+"""The number of Linux's system call; not every build of Python has `os.pidfd_open`."""
 XLS = Path(__file__).with_name("readings.xls")
 """One sheet with the rows of `JUNE`."""
 JUNE = [["time", "kwh"], ["2024-06-30 22:00", "1"], ["2024-06-30 23:00", "2"]]
@@ -270,7 +273,8 @@ sys.stdin.read()
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with subprocess.Popen([sys.executable, "-c", code], **pipes) as parent:
         status, first, second = map(int, parent.stdout.readline().split())
-        child = os.pidfd_open(first)
+        child = ctypes.CDLL(None).syscall(PIDFD_OPEN, first, 0)
+        assert child >= 0
         parent.send_signal(signal.SIGKILL)
     has_ended = select.select([child], [], [], sheet_process._IDLE_S / 2)[0]
     os.close(child)
