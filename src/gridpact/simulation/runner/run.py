@@ -70,7 +70,7 @@ def run_scenario(
     profiles = load_profiles(scenario)
     problems = settings_reader(scenario.mechanism).check_bids(scenario, profiles)
     if problems and scenario.version > 1:  # Version 1 must repeat earlier runs, so it only warns.
-        raise InputError(problems)
+        raise InputError(list(problems))
     loaded = time.perf_counter()
     load(MARKETS[scenario.mechanism].playing).prepare()
     prepared = time.perf_counter()

@@ -56,6 +56,12 @@ def load_profiles(scenario: Scenario) -> Profiles:
     """
     source = scenario.profiles
     if isinstance(source, Profiles):
+        if _season_days(scenario) and not source.history:
+            message = (
+                f"the market {scenario.mechanism} forecasts from earlier days, which these "
+                "profiles lack, as in a microgrid day; use profiles that begin earlier"
+            )
+            raise InputError([Problem("market", message)])
         return _truncate_days(source, scenario.days)
     if not source.files:
         return _from_simbench(scenario)

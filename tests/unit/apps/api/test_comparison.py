@@ -19,10 +19,12 @@ from tests.unit.apps.cli.small_run import SCENARIO, write_scenario
 
 import gridpact
 from gridpact.apps.api import comparison
+from gridpact.apps.api.runs import choose_scenario
 from gridpact.core.errors import InputError
 from gridpact.simulation.comparison.metrics import TARIFFS, Comparison, MarketDay
 from gridpact.simulation.comparison.summary import comparison_json
 from gridpact.simulation.reports.summary import run_json
+from gridpact.simulation.scenario.profiles import load_profiles
 
 WASHING = """
 [[participant.deferrable]]
@@ -186,3 +188,10 @@ def test_wrong_data_are_one_error_and_no_list_of_markets(tmp_path: Path) -> None
     with pytest.raises(InputError) as caught:
         comparison.compare_markets(path)
     assert "2024-05-09" in str(caught.value)
+
+
+def test_a_microgrid_day_is_rejected_by_a_market_that_needs_history():
+    day = replace(choose_scenario("aeps22", days=None, seed=None), mechanism="auction")
+    with pytest.raises(InputError) as error:
+        load_profiles(day)
+    assert [problem.where for problem in error.value.problems] == ["market"]
