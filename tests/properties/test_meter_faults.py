@@ -409,7 +409,12 @@ def find_visible_fall(device, event, kills_s):
         if before_s < event.end_s or device.find_fault(before_s) or device.find_fault(at_s):
             continue
         is_interrupted = any(before_s < kill_s <= at_s for kill_s in kills_s)
-        is_leap = any(not before[key] and after[key] > 50_000 for key in REGISTERS)
+        # A meter does not count on by a rise that no load explains, or by one from zero.
+        reach_milliwh = KWH + HIGHEST_W * (at_s - before_s) * 1000 // HOUR_S
+        is_leap = any(
+            after[key] - before[key] > (reach_milliwh if before[key] else 50_000)
+            for key in REGISTERS
+        )
         if has_risen(before, after) and not (is_interrupted or is_leap):
             return event.start_s if has_fallen(old, after) else None
     return None
