@@ -122,12 +122,14 @@ def by_member(result, column):
 
 
 def value_final_energy(market, alone):
-    """Return by member the value of the energy left beyond the other run's, at 0.20 EUR/kWh."""
+    """Return by member the value of the energy left beyond the other run's, at the mean tariff."""
+    last_day = market.slots.filter(pl.col("billing_day") == pl.col("billing_day").max())
+    prices = [*last_day["retail_micro_per_kwh"], *last_day["feed_in_micro_per_kwh"]]
     values_nano = dict.fromkeys(market.members["participant"], 0)
     for sign, run in ((1, market), (-1, alone)):
         for home in run.result.homes:
             left_wh = home.stored_left_wh - home.unfinished_wh
-            values_nano[home.participant_id] += sign * left_wh * 200_000
+            values_nano[home.participant_id] += sign * left_wh * (sum(prices) // len(prices))
     return values_nano
 
 
@@ -295,7 +297,8 @@ def test_a_member_without_a_bill_keeps_its_baseline(tmp_path):
     scenario = replace(scenario, settlement=Settlement.FIRM)
     market = gridpact.run(scenario, out=tmp_path / "run")
     assert market.bills.is_empty()
-    assert by_member(market, "difference_nano") == {"seller": 24 * (320_000_000 - 80_000_000)}
+    gains_nano = {"buyer": 0, "seller": 24 * (320_000_000 - 80_000_000)}
+    assert by_member(market, "difference_nano") == gains_nano
     assert run_study(scenario).accounts == summarize_run(market.result).accounts
 
 

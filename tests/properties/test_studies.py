@@ -122,13 +122,15 @@ def compare_paths(scenario, folder):
     assert study.sum_tables().equals(expected.sum_tables())
     kind = scenario.settlement.name.lower()
     days = study.slots.group_by("billing_day").agg(pl.sum("length_s"))["length_s"]
+    assert len(study.accounts) == len(scenario.members)
+    billed = {bill.participant_id for bill in result.bills}
     return Counter(
         {
             f"{kind} curtailment": study.slots["curtailed_wh"].sum(),
             f"{kind} correction": sum(bool(note.note.change.total_nano) for note in result.credits),
             f"{kind} carbon": study.carbon.contractual_bought_wh if study.carbon else 0,
             "rejected order": result.receipts.get("INSUFFICIENT_FUNDS", 0),
-            "member without a bill": len(scenario.members) - len(study.accounts),
+            "member without a bill": len(study.accounts) - len(billed),
             "battery": study.homes["discharged_wh"].sum(),
             **{f"{length_s // 3600} hours": 1 for length_s in days},
         }

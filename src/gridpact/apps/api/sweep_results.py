@@ -18,6 +18,7 @@ from gridpact.apps.api.sweep_table import (
 from gridpact.apps.api.sweep_warnings import (
     SEED,
     describe_changed_readings,
+    describe_unsolved_runs,
     describe_violations,
     list_setting_warnings,
 )
@@ -75,6 +76,7 @@ class SweepGains:
         """Notes on settings, the grid, baselines, unmet needs and price bands; may be empty."""
         notes = (
             *list_setting_warnings(self.runs, self.fields, self.currency),
+            describe_unsolved_runs(self.runs),
             describe_violations(self.runs),
             self._describe_baselines(),
             describe_final_energy(self.runs, self.fields),

@@ -73,14 +73,14 @@ def _tabulate_members(study: Study) -> pl.DataFrame:
     sums = {name: name for name in energies} | ACCOUNT_SUMS
     rows = []
     for member in study.scenario.members:
-        home, account = member.home, accounts.get(member.participant_id)
+        home, account = member.home, accounts[member.participant_id]
         equipment = (
             member.pv_column,
             home and home.battery and home.battery.capacity_wh,
             home and home.vehicles,
             home and home.heat_pump,
         )
-        amounts = (getattr(account, name) if account else 0 for name in sums.values())
+        amounts = (getattr(account, name) for name in sums.values())
         rows.append((member.participant_id, member.group or None, *map(bool, equipment), *amounts))
     schema = {
         **dict.fromkeys(("participant", "group"), pl.String),

@@ -63,8 +63,19 @@ def describe_changed_readings(runs: pl.DataFrame, currency: str) -> str:
     )
 
 
+def describe_unsolved_runs(runs: pl.DataFrame) -> str:
+    """Describe the runs with slots that have no power flow solution; empty if there are none."""
+    if not (counts := list(filter(None, runs["unsolved_slots"]))):
+        return ""
+    return (
+        f"In {len(counts):,} of {len(runs):,} runs, the grid cannot carry the load of up to "
+        f"{counted(max(counts), 'slot')}. Their gains assume that it can, and their violations and "
+        "other grid totals are empty. Compare unsolved_slots in the table of runs."
+    )
+
+
 def describe_violations(runs: pl.DataFrame) -> str:
-    """Describe the runs in which grid limits remain violated; empty if there are none."""
+    """Describe the completely solved runs that violate grid limits; empty if there are none."""
     violating = runs.filter(pl.col("violations") > 0)
     if violating.is_empty():
         return ""
@@ -74,10 +85,9 @@ def describe_violations(runs: pl.DataFrame) -> str:
         f"voltages of {real_text(worst['vm_min_pu'], 3)} to {real_text(worst['vm_max_pu'], 3)} pu "
         f"and loading up to {real_text(worst['loading_max_percent'], 1)} %"
     )
-    if violating["vm_min_pu"].has_nulls():
-        extremes = "loads for which the power flow has no solution"
+    more = "another " if runs["unsolved_slots"].sum() else ""
     return (
-        f"In {len(violating):,} of {len(runs):,} runs, grid limits remain violated, up to "
+        f"In {more}{len(violating):,} of {len(runs):,} runs, grid limits remain violated, up to "
         f"{worst['violations']:,} times in a run, with {extremes}. Violations cost nothing, while "
         f"curtailment does; these runs curtail up to {energy_text(worst['curtailed_wh'])} and "
         f"spill up to {energy_text(worst['spilled_wh'])}. Compare violations, curtailed_wh and "

@@ -512,7 +512,7 @@ class RunResult:
     changed_members: tuple[str, ...] = ()
     """Ids of the members whose metered energy differs from that in the run without a market."""
     unbilled: tuple[BillResult, ...] = ()
-    """Empty bills for the days on which a member has no bill, but has a figure to compare with."""
+    """Empty bills for unbilled days with a figure to compare, and for members without any bill."""
     charges: dict[str, MemberCharges] = field(default_factory=dict)
     """Grid charges by participant, which are on no daily bill; empty if the scenario has none."""
     homes_without_market: tuple[HomeResult, ...] = ()

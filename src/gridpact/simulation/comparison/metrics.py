@@ -98,7 +98,9 @@ class MarketDay:
     net_import_wh: int = 0
     """Net import of all members together, by their meters and not by their bills."""
     violations: int | None = None
-    """Grid limits that remain violated, counted in each slot; None without a network."""
+    """Grid limits that remain violated, counted in each slot; None where `losses_wh` is."""
+    unsolved_slots: int = 0
+    """Number of slots whose power flow has no solution."""
     vm_max_pu: float | None = None
     curtailed_wh: int = 0
     spilled_wh: int = 0
@@ -237,7 +239,8 @@ def market_day(study: Study, market: str) -> MarketDay:
         final_energy_nano=sum(account.final_energy_nano for account in study.accounts),
         netting_nano=study.netting_nano,
         net_import_wh=study.net_import_wh,
-        violations=int(grid["violations"].sum()) if len(grid) else None,
+        violations=int(solved["violations"].sum()) if len(solved) else None,
+        unsolved_slots=grid["vm_min_pu"].null_count(),
         vm_max_pu=solved.select(pl.max("vm_max_pu")).item(),
         curtailed_wh=totals["curtailed_wh"],
         spilled_wh=totals["spilled_wh"],

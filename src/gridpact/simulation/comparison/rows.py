@@ -81,7 +81,7 @@ def measures_of(comparison: Comparison) -> list[Measure]:
         measures += _IMPORT
     if any(day.losses_wh is not None for day in days):
         measures.append(_LOSSES)
-    if any(day.violations or day.curtailed_wh for day in days):
+    if any(day.violations or day.unsolved_slots or day.curtailed_wh for day in days):
         measures += _CONGESTION
     if any(day.carbon is not None for day in days):
         measures.append(_CARBON)
@@ -235,7 +235,7 @@ _CONGESTION = (
         "Limits violated",
         "",
         "grid limits that remain violated, counted in each slot; they cost members nothing",
-        lambda day: count_text(day.violations or 0),
+        lambda day: NOT_AVAILABLE if day.violations is None else count_text(day.violations),
     ),
     Measure("Highest voltage", "pu", "by power flow", lambda day: real_text(day.vm_max_pu, 3)),
     Measure(

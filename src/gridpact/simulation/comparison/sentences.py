@@ -38,6 +38,11 @@ def lead_of(comparison: Comparison) -> str:
             " The markets are not compared on equal terms: even without trading, bills differ in "
             f"{', '.join(unequal)}. {UNEQUAL_TERMS}"
         )
+    if unsolved := [NAMES.get(d.market, d.market) for d in comparison.days if d.unsolved_slots]:
+        words += (
+            f" The grid cannot carry the load of some slots with {', '.join(unsolved)}. The gains "
+            "assume that it can."
+        )
     if violating := [NAMES.get(d.market, d.market) for d in comparison.days if d.violations]:
         words += (
             f" Grid limits remain violated with {', '.join(violating)}. Violations cost nothing, "

@@ -15,7 +15,7 @@ FIGURES = (
     *("transactions", "transaction_bytes", "elapsed_s", "engine"),
     *("paid_without_market_nano", "received_without_market_nano", "charges_saved_nano"),
     *("netting_nano", "net_import_wh", "violations", "vm_max_pu", "curtailed_wh", "spilled_wh"),
-    "final_energy_nano",
+    *("final_energy_nano", "unsolved_slots"),
 )
 """Attributes of `MarketDay` that are exported under their own names."""
 

@@ -11,7 +11,7 @@ from gridpact.core.text.amounts import counted, energy_text, money_with_code, re
 from gridpact.simulation.reports.export.columns import HOMES, SLOTS
 from gridpact.simulation.reports.export.tables import build_frame, frame_of
 from gridpact.simulation.reports.off_bill import describe_grid_charges
-from gridpact.simulation.reports.totals import all_accounts, find_import_peak_w
+from gridpact.simulation.reports.totals import accounts_of, all_accounts, find_import_peak_w
 from gridpact.simulation.reports.winners import change_of
 
 if TYPE_CHECKING:
@@ -131,7 +131,19 @@ def _compare_final_energy(
         if own_wh != paired_wh:
             facts[label] = f"{energy_text(own_wh)}, without the market {energy_text(paired_wh)}"
     amount = money_with_code(account.final_energy_nano, currency, signed=True)
-    return facts | {"Final energy": f"{amount} for this difference, in the gain but on no bill"}
+    # Microgrids have no table of homes, and so no lines with the energies.
+    cause = "this difference" if facts else "the difference in stored energy"
+    return facts | {"Final energy": f"{amount} for {cause}, in the gain but on no bill"}
+
+
+def describe_final_energy_column(result: RunResult) -> str:
+    """Return the note on amounts without the market that include final energy; empty if none do."""
+    if not any(change_of(account.final_energy_nano) for account in accounts_of(result)):
+        return ""
+    return (
+        "Amounts without the market are adjusted for the difference in the energy left in "
+        "batteries and cars at the end."
+    )
 
 
 def summarize_baseline(result: RunResult) -> dict[str, int]:

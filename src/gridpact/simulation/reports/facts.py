@@ -74,13 +74,13 @@ def _collect_physical_facts(result: RunResult) -> dict[str, str]:
             else f"no totals; solved in {counted(grid.converged_slots, 'slot')} of {grid.slots:,}"
         )
         curtailed = "nothing" if can_curtail(result) else NO_CURTAILMENT
-        if grid.cuts or grid.curtailed_wh:
+        if grid.has_curtailed:
             at = f", most at {grid.most_cut_at}" if grid.most_cut_at else ""
             curtailed = f"{energy_text(grid.curtailed_wh)} of {counted(grid.cuts, 'trade')}{at}"
-        violations = counted(grid.violations, "limit") + " violated"
-        if can_curtail(result):
-            violations += " despite curtailment"
-        facts["Curtailed"] = f"{curtailed}; {violations}" if grid.violations else curtailed
+        if grid.violations:
+            despite = " despite curtailment" if grid.has_curtailed else ""
+            curtailed += f"; {counted(grid.violations, 'limit')} violated{despite}"
+        facts["Curtailed"] = curtailed
     if result.homes:
         into_wh = sum(home.charged_wh for home in result.homes)
         out_wh = sum(home.discharged_wh for home in result.homes)

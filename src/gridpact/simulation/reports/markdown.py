@@ -11,7 +11,7 @@ from gridpact.core.model import RunResult
 from gridpact.core.text.amounts import money_fixed, real_text
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import text_of
-from gridpact.simulation.reports.baseline import SHARES_NOTHING
+from gridpact.simulation.reports.baseline import SHARES_NOTHING, describe_final_energy_column
 from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands, sharing_command
 from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, mark_estimate
 from gridpact.simulation.reports.facts import facts_of, heading_of
@@ -20,6 +20,7 @@ from gridpact.simulation.reports.page.corrections_section import corrected_bills
 from gridpact.simulation.reports.page.elements import Heading
 from gridpact.simulation.reports.page.grid_section import CUT_HEADINGS, largest_cuts
 from gridpact.simulation.reports.physics import (
+    describe_overload,
     farthest_buses,
     forecast_sentence,
     fullest_branches,
@@ -75,7 +76,8 @@ def _format_gain(result: RunResult, market: MarketReport) -> list[str]:
     """Format who gains and against what, and the command for the comparison with sharing."""
     if not market.gains_nano():
         return []
-    sentences = (text_of(market.winners()), market.off_bill_text(), SHARES_NOTHING)
+    winners = text_of(market.winners())
+    sentences = (describe_overload(result), winners, market.off_bill_text(), SHARES_NOTHING)
     parts = [escape_markdown(sentence) for sentence in sentences if sentence]
     if command := sharing_command(result):
         parts.append(f"{command.purpose}:\n\n    {command.line}")
@@ -161,7 +163,8 @@ def _format_bills(result: RunResult) -> list[str]:
     ]
     headings = [Heading("Member", holds="words"), Heading("Bill", currency)]
     headings += [Heading("Without market", currency), Heading("Difference", currency)]
-    return [*_format_top_rows(title, headings, rows), *([MARK_EXPLAINED] if estimated else [])]
+    notes = (MARK_EXPLAINED if estimated else "", describe_final_energy_column(result))
+    return [*_format_top_rows(title, headings, rows), *filter(None, notes)]
 
 
 def _format_warnings(result: RunResult) -> list[str]:

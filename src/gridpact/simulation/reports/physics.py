@@ -45,7 +45,7 @@ class GridTotals:
     cuts: int
     most_cut_at: str
     """Branch or bus that caused the most curtailment; empty if there was none."""
-    violations: int
+    violations: int | None
     violated_slots: int
     """Number of slots with a violation, excluding slots without a power flow solution."""
 
@@ -53,6 +53,11 @@ class GridTotals:
     def is_complete(self) -> bool:
         """Whether the power flow of every slot has a solution."""
         return self.converged_slots == self.slots
+
+    @property
+    def has_curtailed(self) -> bool:
+        """Whether any energy was curtailed."""
+        return bool(self.cuts or self.curtailed_wh)
 
 
 def clear_if_unsolved(grid_slots: pl.DataFrame) -> pl.DataFrame:
@@ -77,7 +82,7 @@ def grid_totals(result: RunResult) -> GridTotals | None:
     violations = frame_of(result, VIOLATIONS).filter(pl.col("kind") != "collapse")
     totals = slots.select(
         pl.col("vm_min_pu").count().alias("converged_slots"),
-        pl.col("curtailed_wh", "violations").sum(),
+        pl.sum("curtailed_wh"),
     )
     return GridTotals(
         **totals.row(0, named=True),
@@ -89,6 +94,7 @@ def grid_totals(result: RunResult) -> GridTotals | None:
         from_outside_wh=sum_in_order(solved["from_outside_wh"]),
         cuts=len(cuts),
         most_cut_at=next(iter(most_curtailed), ""),
+        violations=int(solved["violations"].sum()) if len(solved) == len(slots) else None,
         violated_slots=violations[START].n_unique(),
     )
 
@@ -113,9 +119,26 @@ def grid_sentence(result: RunResult) -> str:
     words = [
         _describe_curtailment(result, totals),
         _describe_unsolved_slots(totals),
-        _describe_violations(result, totals),
+        _describe_violations(totals),
     ]
     return " ".join(word for word in words if word)
+
+
+def describe_overload(result: RunResult) -> str:
+    """Qualify the gains of a run that exceeds its network's limits; empty if it does not."""
+    totals = grid_totals(result)
+    if totals is None or (totals.is_complete and not totals.violated_slots):
+        return ""
+    slots = counted(totals.slots, "slot")
+    if totals.is_complete:
+        return (
+            f"Grid limits are violated in {totals.violated_slots:,} of {slots}, which the gains "
+            "do not price."
+        )
+    return (
+        f"The grid cannot carry the load in {totals.slots - totals.converged_slots:,} of {slots}. "
+        "The gains assume that it can."
+    )
 
 
 def _describe_curtailment(result: RunResult, totals: GridTotals) -> str:
@@ -125,7 +148,7 @@ def _describe_curtailment(result: RunResult, totals: GridTotals) -> str:
         if totals.loading_max_percent is not None
         else "no line has a known rating"
     )
-    if totals.cuts or totals.curtailed_wh:
+    if totals.has_curtailed:
         at = f", most at {totals.most_cut_at}" if totals.most_cut_at else ""
         return (
             f"The grid could not carry {counted(totals.cuts, 'trade')} in full: "
@@ -148,11 +171,11 @@ def _describe_unsolved_slots(totals: GridTotals) -> str:
     )
 
 
-def _describe_violations(result: RunResult, totals: GridTotals) -> str:
+def _describe_violations(totals: GridTotals) -> str:
     if not totals.violated_slots:
         return ""
     slots = counted(totals.violated_slots, "slot")
-    despite = " even with curtailment" if can_curtail(result) else ""
+    despite = " even with curtailment" if totals.has_curtailed else ""
     return f"In {slots} a limit was violated{despite}."
 
 

@@ -18,6 +18,7 @@ from gridpact.simulation.reports.commands import PROGRAM, checking_commands
 from gridpact.simulation.reports.facts import DOT, facts_of, heading_of
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.names import labels_of
+from gridpact.simulation.reports.physics import describe_overload
 from gridpact.simulation.reports.winners import ends_text, sides_of
 
 if TYPE_CHECKING:
@@ -55,6 +56,8 @@ class RunTable:
         market = market_report(result)
         gains_nano = market.gains_nano()
         yield Text()
+        if overload := describe_overload(result):
+            yield paper.text(overload, "bold yellow")
         if gains_nano:
             yield paper.text(text_of(market.winners()), "bold")
             if off_bill := market.off_bill_text():

@@ -74,7 +74,7 @@ class Baseline:
     without_market_nano: IntArray
     """Their totals, less `final_energy_nano` and the unbilled costs that the market saved."""
     final_energy_nano: IntArray
-    """Value of the energy that the market leaves in devices; see `_value_final_energy`."""
+    """Value of the energy that the market leaves in devices; see `value_final_energy`."""
     at_tariffs_nano: IntArray
     """The run's own readings at the grid's tariffs."""
     spilled_wh: IntArray
@@ -229,7 +229,8 @@ def pair_with_baseline(
         without_market = bill_at_tariffs(scenario, profiles, tariffs, paired.net_without_market_wh)
     without_market_nano = without_market.total_nano
     final_energy_nano = np.zeros_like(without_market_nano)
-    for cell, value_nano in _value_final_energy(scenario, profiles, tariffs, homes, paired):
+    more_wh = paired.more_stored_wh or _compare_final_energy(scenario, homes, paired)
+    for cell, value_nano in value_final_energy(scenario, profiles, tariffs, more_wh):
         final_energy_nano[cell] = value_nano
     without_market_nano = without_market_nano - final_energy_nano
     if paired.saved_nano is not None:
@@ -247,26 +248,31 @@ def pair_with_baseline(
     )
 
 
-def _value_final_energy(
-    scenario: Scenario,
-    profiles: Profiles,
-    tariffs: IntArray,
-    homes: Sequence[HomeResult],
-    paired: PairedEnergy,
+def _compare_final_energy(
+    scenario: Scenario, homes: Sequence[HomeResult], paired: PairedEnergy
+) -> list[int]:
+    """Return each member's final energy less that in the paired run."""
+    more_wh = dict.fromkeys((member.participant_id for member in scenario.members), 0)
+    with_market = {home.participant_id: home for home in homes}
+    for alone in paired.homes_without_market:
+        name = alone.participant_id
+        more_wh[name] = with_market[name].final_energy_wh - alone.final_energy_wh
+    return list(more_wh.values())
+
+
+def value_final_energy(
+    scenario: Scenario, profiles: Profiles, tariffs: IntArray, energies_wh: Sequence[int]
 ) -> Iterator[tuple[tuple[int, int], int]]:
-    """Yield each home's row and last day, and the value of its final energy over the paired run's.
+    """Yield the row and last day of each member with some final energy, and that energy's value.
 
     Final energy is that left in batteries and cars, less that which devices still need. Later it
     either replaces import or is fed in, so its price is the mean of both tariffs on that day. Ours.
     """
-    rows = {member.participant_id: row for row, member in enumerate(scenario.members)}
-    with_market = {home.participant_id: home for home in homes}
-    for alone in paired.homes_without_market:
-        row = rows[alone.participant_id]
-        if more_wh := with_market[alone.participant_id].final_energy_wh - alone.final_energy_wh:
+    for row, energy_wh in enumerate(energies_wh):
+        if energy_wh:
             last_day = list_member_days(scenario, scenario.members[row])[-1]
             prices = tariffs[:, row, slice(*profiles.days[last_day])]
-            yield (row, last_day), more_wh * floor_divide(int(prices.sum()), prices.size)
+            yield (row, last_day), energy_wh * floor_divide(int(prices.sum()), prices.size)
 
 
 def describe_netting(netting_nano: int, currency: str) -> str:

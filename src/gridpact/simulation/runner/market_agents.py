@@ -87,6 +87,8 @@ class PairedEnergy(NamedTuple):
     homes_without_market: tuple[HomeResult, ...] = ()
     saved_nano: IntArray | None = None
     """Costs outside the bills, such as fuel, that the market saved; negative if it added them."""
+    more_stored_wh: Sequence[int] = ()
+    """Each member's final energy less the paired run's, if the market runs the storages itself."""
 
 
 class AgentResults(NamedTuple):

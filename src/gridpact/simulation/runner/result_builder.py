@@ -223,8 +223,12 @@ class ResultBuilder:
                 lines = self._lines(key, participant, day, income)
                 compared = figures.pop((participant, day))
                 bills.append(BillResult(participant, day, entry.value, lines, *compared))
+        # A member that never imports or exports has no bill, but counts in every table and mean.
+        billed = {bill.participant_id for bill in bills}
         unbilled = [
-            BillResult(*key, NO_BILL, (), *values) for key, values in figures.items() if any(values)
+            BillResult(name, day, NO_BILL, (), *values)
+            for (name, day), values in figures.items()
+            if any(values) or name not in billed
         ]
         return sorted(bills, key=lambda bill: (bill.day, bill.participant_id)), unbilled
 

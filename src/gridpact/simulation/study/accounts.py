@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.model import Settlement
 from gridpact.simulation.reports.totals import Account
 from gridpact.simulation.study.settlement import Bills
 
@@ -22,11 +21,9 @@ class AccountSums:
 
     def __init__(self, scenario: Scenario) -> None:
         self._names = [member.participant_id for member in scenario.members]
-        self._is_firm = scenario.settlement is Settlement.FIRM
         self._has_registers = np.array([member.registers for member in scenario.members])
         members = len(self._names)
         self._sums = np.zeros((len(Bills._fields), members), np.int64)
-        self._is_billed = np.zeros(members, np.bool_)
         self._exporting_nano = np.zeros(members, np.int64)
         """Amounts of the slots in which a member's net energy was an export."""
         self._has_charges = scenario.grid_charges is not None
@@ -40,16 +37,13 @@ class AccountSums:
         if self._has_charges:
             self.bought_wh.append(bills.bought_wh - bills.sold_wh)
         self._exporting_nano += bills.total_nano * (actual.export_wh > actual.import_wh)
-        if np.count_nonzero(self._is_billed) < len(self._names):
-            self._note_billed(record)
 
     def list_accounts(self, baseline: Baseline) -> list[Account]:
-        """Return the account of each member that has a bill or a figure to compare with, by id."""
+        """Return the account of each member, by id."""
         figures = baseline.stack_figures()
-        rows = np.flatnonzero(self._is_billed | figures.any(axis=(0, 2))).tolist()
         columns, compared = self._sums.T.tolist(), figures.sum(axis=2).T.tolist()
         accounts = []
-        for row in sorted(rows, key=self._names.__getitem__):
+        for row in sorted(range(len(self._names)), key=self._names.__getitem__):
             *sums, total_nano = columns[row]
             accounts.append(Account(self._names[row], *sums, 0, total_nano, 0, *compared[row]))  # type: ignore[call-arg]
         return accounts
@@ -60,12 +54,3 @@ class AccountSums:
         by_kind_nano = sums.sales_nano + sums.grid_export_nano
         income_nano = int(np.where(self._has_registers, by_kind_nano, self._exporting_nano).sum())
         return income_nano - int(sums.total_nano.sum()), income_nano
-
-    def _note_billed(self, record: SlotRecord) -> None:
-        """Mark the members that get a bill line in a slot, even if its amount is zero."""
-        is_billed, trades = self._is_billed, record.cleared.trades
-        for _, import_wh, export_wh in (record.in_time, record.actual):
-            is_billed |= import_wh != export_wh if self._is_firm else import_wh + export_wh > 0
-        # A metered contract that no meter confirms has a line only for its curtailment.
-        listed = slice(None) if self._is_firm else [cut.trade for cut in record.carried.cuts]
-        is_billed[trades.offer[listed]] = is_billed[trades.bid[listed]] = True

@@ -70,7 +70,7 @@ class Study:
     carbon_slots: pl.DataFrame
     homes: pl.DataFrame
     accounts: list[Account]
-    """Sums of the bills and corrections of each member that has any, by id."""
+    """Sums of the bills and corrections of each member, by id."""
     buyer_cost_nano: int
     """Total cost of the buyers. `Gains` defines it and `seller_income_nano`."""
     seller_income_nano: int
@@ -120,7 +120,12 @@ class Study:
                 for column, name in ACCOUNT_SUMS.items()
             }
         )
-        flows = (pl.min("vm_min_pu"), pl.max("vm_max_pu", "loading_max_percent"))
+        flows = [
+            pl.min("vm_min_pu"),
+            pl.max("vm_max_pu", "loading_max_percent"),
+            pl.sum("losses_wh", "violations"),
+        ]
+        unsolved = pl.col("vm_min_pu").null_count().cast(pl.Int64).alias("unsolved_slots")
         traced = self.carbon_slots if self.carbon else self.carbon_slots.clear()
         tables = (
             (self.slots, [pl.sum(*_SLOT_SUMS)]),
@@ -128,8 +133,8 @@ class Study:
             (self.homes, [pl.sum("charged_wh", "discharged_wh", *PAIRED_COLUMNS)]),
             (self.homes_without_market.rename(PAIRED_COLUMNS), [pl.sum(*PAIRED_COLUMNS.values())]),
             # Rechunk first, because the rounding of a float sum depends on the chunk boundaries.
-            (clear_if_unsolved(self.grid_slots).rechunk(), [*flows, pl.sum("losses_wh")]),
-            (self.grid_slots, [pl.sum("violations")]),
+            (clear_if_unsolved(self.grid_slots).rechunk(), flows),
+            (self.grid_slots, [unsolved]),
             (traced, [pl.sum("imported_ug", "load_ug")]),
         )
         parts = [

@@ -12,7 +12,11 @@ from tests.unit.simulation.runner.small_day import scenario_in, with_feeder
 import gridpact
 from gridpact.apps.api import comparison
 from gridpact.apps.api.runs import choose_scenario
-from gridpact.apps.api.sweep_warnings import describe_violations, list_setting_warnings
+from gridpact.apps.api.sweep_warnings import (
+    describe_unsolved_runs,
+    describe_violations,
+    list_setting_warnings,
+)
 from gridpact.core.errors import InputError, SettingWarning
 from gridpact.core.model import CarbonPolicy, CarbonRules
 from gridpact.energy.metering.import_warnings import NO_POWER_FLOW
@@ -21,6 +25,8 @@ from gridpact.simulation.comparison.rows import measures_of
 from gridpact.simulation.comparison.sentences import headline, lead_of, list_comparison_notes
 from gridpact.simulation.comparison.summary import comparison_json
 from gridpact.simulation.reports.facts import facts_of
+from gridpact.simulation.reports.member.page import MemberPages
+from gridpact.simulation.reports.totals import accounts_of
 from gridpact.simulation.study import run_study
 
 pytestmark = pytest.mark.filterwarnings("ignore::gridpact.core.errors.SettingWarning")
@@ -113,8 +119,11 @@ def test_a_sweep_warns_of_violations(home):
     assert not describe_violations(gains.runs)
     runs = gains.runs.with_columns(violations=pl.Series([0, 78]), vm_min_pu=0.9, vm_max_pu=1.1)
     assert all(text in replace(gains, runs=runs).warning for text in ("1 of 2", "78", "1.100"))
-    unsolved = runs.with_columns(violations=78, vm_min_pu=pl.Series([0.9, None]))
-    assert "1.100" not in describe_violations(unsolved)
+    assert not describe_unsolved_runs(runs)
+    mixed = runs.with_columns(violations=pl.Series([78, None]), unsolved_slots=pl.Series([0, 13]))
+    assert all(text in describe_violations(mixed) for text in ("1 of 2", "78", "1.100"))
+    assert all(text in describe_unsolved_runs(mixed) for text in ("1 of 2", "13"))
+    assert describe_unsolved_runs(mixed) in replace(gains, runs=mixed).warning
 
 
 def test_a_comparison_shows_netting_once_violations_and_a_small_lead(home, monkeypatch):
@@ -189,6 +198,24 @@ def test_totals_are_empty_if_some_slots_have_no_power_flow(tmp_path, deposit_mic
     totals = study.sum_tables().row(0, named=True)
     flows = ("vm_min_pu", "vm_max_pu", "loading_max_percent", "losses_wh", "imported_ug", "load_ug")
     assert {totals[name] for name in flows} == {None}
-    assert totals["violations"] > 0
+    assert totals["violations"] is None
+    assert totals["unsolved_slots"] == len(study.slots) - len(study.carbon_slots)
     day = market_day(study, "auction")
-    assert (day.losses_wh, day.vm_max_pu, day.carbon) == (None, None, None)
+    assert (day.losses_wh, day.vm_max_pu, day.carbon, day.violations) == (None,) * 4
+    assert day.unsolved_slots == totals["unsolved_slots"]
+
+
+def test_a_member_without_a_bill_counts_in_runs_and_sweeps(home):
+    idle = '}, { id = "ben", load = "idle" }]'
+    (home / "scenario.toml").write_text(HOME.replace('"out" }]', f'"out" {idle}'))
+    hours = home / "hours.csv"
+    pl.read_csv(hours).with_columns(idle=0).write_csv(hours)
+    run = gridpact.run(home, engine="memory")
+    assert list(run.bills["participant"]) == ["ann"]
+    assert (
+        list(run.members["participant"]) == MemberPages(run.result).participants == ["ann", "ben"]
+    )
+    assert MemberPages(run.result).page("ben")
+    runs = gridpact.sweep(home, {"seed": [1]}, jobs=1)
+    assert runs["gain_mean_nano"][0] == run.members["difference_nano"].mean() == NETTING_NANO / 2
+    assert run_study(run.result.scenario).accounts == accounts_of(run.result)

@@ -50,7 +50,25 @@ def test_the_paired_run_is_that_of_other_markets(version):
     plain, _ = run(homes, "auction", 2, agents={"planning": "plain"})
     members, _ = run(homes, days=2, version=version)
     for name, row in members.items():
-        assert row["without_market_nano"] == plain[name]["without_market_nano"]
+        columns = ("without_market_nano", "final_energy_nano")
+        assert sum(row[key] for key in columns) == sum(plain[name][key] for key in columns)
+
+
+@pytest.mark.parametrize("limits", [{}, {"stored_min_wh": 2000, "stored_initial_wh": 3000}])
+def test_gains_count_the_energy_left_in_batteries(limits):
+    homes = {"sun": STORING | {"battery": STORING["battery"] | limits}, "ada": {"load": 1}}
+    _, auction = run(homes, "auction", agents={"planning": "plain"})
+    (alone,) = auction.homes_without_market
+    members, result = run(homes)
+    row = [member.participant_id for member in result.scenario.members].index("sun")
+    more_wh = result.own.slots[-1].content_uwh[row] // 10**6 - alone.stored_left_wh
+    assert members["sun"]["final_energy_nano"] == more_wh * 200_000 < 0
+    assert members["ada"]["final_energy_nano"] == 0
+
+
+def test_emptying_a_battery_without_neighbours_is_no_gain():
+    members, _ = run({"sun": STORING})
+    assert members["sun"]["difference_nano"] <= 0
 
 
 @pytest.mark.parametrize(

@@ -22,9 +22,11 @@ from tests.unit.simulation.reports.pages import (
 
 from gridpact.core.model import ForecastErrors, Forecasting, RunResult
 from gridpact.core.model.grid import CurtailmentRule
+from gridpact.simulation.reports.facts import facts_of
+from gridpact.simulation.reports.markdown import report_markdown
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.page.report import report_page
-from gridpact.simulation.reports.physics import forecast_sentence, grid_sentence
+from gridpact.simulation.reports.physics import describe_overload, forecast_sentence, grid_sentence
 from gridpact.simulation.reports.summary import run_json
 
 PHYSICAL = ("grid", "homes", "forecasts", "corrections")
@@ -77,6 +79,29 @@ def test_grid_section_begins_with_a_summary(full_run: RunResult) -> None:
         "highest loading are unknown. "
         "In 1 slot a limit was violated even with curtailment."
     )
+
+
+def test_reports_open_with_an_overloaded_grid(full_run: RunResult) -> None:
+    for run, share in ((full_run, "1 of 2"), (drop_unsolved(full_run), "1 of 1")):
+        overload = describe_overload(run)
+        assert share in overload
+        assert parse_report(run).all("h1")[0].text == overload
+        assert report_markdown(run).split("\n\n")[1] == plain(overload)
+    assert not describe_overload(without_violations(full_run))
+
+
+def test_violations_are_despite_curtailment_only_if_something_was_curtailed(
+    full_run: RunResult,
+) -> None:
+    solved = drop_unsolved(full_run)
+    assert "despite" in facts_of(solved)["Curtailed"]
+    quiet = without_violations(full_run)
+    first, *others = quiet.slots
+    grid = dataclasses.replace(first.grid, violations=solved.slots[0].grid.violations)
+    uncut = dataclasses.replace(quiet, slots=(dataclasses.replace(first, grid=grid), *others))
+    texts = (facts_of(uncut)["Curtailed"], words(parse_report(uncut), "grid"))
+    assert all("violated" in text for text in texts)
+    assert not any(word in text for text in texts for word in ("despite", "even with"))
 
 
 def test_grid_that_carried_everything(full_run: RunResult) -> None:

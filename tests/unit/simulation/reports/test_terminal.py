@@ -197,7 +197,8 @@ def test_grid_curtailment_and_corrections_have_their_lines(full_run: RunResult) 
     text = render_table(full_run, 200)
     for fact in (
         "no totals; solved in 1 slot of 2",
-        f"0.120 kWh of 1 trade, most at {LINE}; 2 limits violated despite curtailment",
+        f"0.120 kWh of 1 trade, most at {LINE}",
+        "cannot carry the load in 1 of 2 slots",
         "2 members with batteries, loads or vehicles; batteries charged 10.0 kWh",
         "discharged 9.0 kWh",
         "1 shortfall",

@@ -30,6 +30,7 @@ from gridpact.markets.microgrid.report.figures import (
     storage_figure,
 )
 from gridpact.markets.microgrid.report.totals import Sums, select_table_rows, sums_of, together
+from gridpact.simulation.reports.baseline import describe_final_energy_column
 from gridpact.simulation.reports.export.tables import csv_text
 from gridpact.simulation.reports.market import MarketReport
 from gridpact.simulation.reports.page.elements import (
@@ -40,7 +41,7 @@ from gridpact.simulation.reports.page.elements import (
     save_row,
     wide_table,
 )
-from gridpact.simulation.reports.totals import Account, tariffs_text
+from gridpact.simulation.reports.totals import Account, accounts_of, tariffs_text
 from gridpact.simulation.reports.winners import change_of, sides_of
 
 if TYPE_CHECKING:
@@ -63,7 +64,13 @@ class MicrogridReport(MarketReport):
             raise InvariantError("this run used a different market")
         self.outcome = result.own
         self.names = [member.participant_id for member in result.scenario.members]
-        self.sums = [sums_of(self.outcome, number) for number in range(len(self.names))]
+        final_nano = {
+            entry.participant_id: entry.final_energy_nano for entry in accounts_of(result)
+        }
+        self.sums = [
+            sums_of(self.outcome, number, final_nano.get(name, 0))
+            for number, name in enumerate(self.names)
+        ]
         self.together = together(self.sums)
 
     @property
@@ -112,7 +119,7 @@ class MicrogridReport(MarketReport):
             brought = f"{verb} you {money_with_code(abs(gain_nano), self.currency)}"
         return (
             f"Trade {brought} compared with your own plan without trade. This includes the costs "
-            "of your turbine and of unmet green demand."
+            "of your turbine and of unmet green demand, and the energy left in your storage."
         )
 
     def own_energy(self, account: Account) -> str:
@@ -269,7 +276,8 @@ class MicrogridReport(MarketReport):
             ),
             "Without the market": (
                 "The bill of each microgrid's own plan without trade, adjusted by the difference "
-                "in turbine fuel and unmet green demand, which no bill shows."
+                "in turbine fuel, unmet green demand and energy left in storage, which no bill "
+                "shows."
             ),
         }
 
@@ -333,8 +341,8 @@ class MicrogridReport(MarketReport):
         caption = (
             f"Sold and Bought are delivered energy. {payment} Cost includes the "
             "grid, the turbine, fees, unmet green demand, transfers and penalties. Gain is the "
-            "cost without trade minus this cost."
-        )
+            f"cost without trade minus this cost. {describe_final_energy_column(self.result)}"
+        ).rstrip()
         table = wide_table("Totals by microgrid", headings, rows[:-1], rows[-1])
         columns = [field.name for field in fields(Sums)]
         csv = csv_text(

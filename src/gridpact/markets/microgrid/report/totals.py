@@ -32,7 +32,7 @@ class Sums:
     cost_nano: int
     """Realised cost, including transfers and penalties."""
     alone_cost_nano: int
-    """Cost without trade."""
+    """Cost without trade, plus the value of the final energy that trade leaves beyond it."""
 
     @property
     def gain_nano(self) -> int:
@@ -40,7 +40,7 @@ class Sums:
         return self.alone_cost_nano - self.cost_nano
 
 
-def sums_of(outcome: MicrogridOutcome, number: int) -> Sums:
+def sums_of(outcome: MicrogridOutcome, number: int, final_energy_nano: int) -> Sums:
     """Return the totals of the microgrid with this index in the scenario."""
     slots = outcome.slots
     return Sums(
@@ -50,7 +50,7 @@ def sums_of(outcome: MicrogridOutcome, number: int) -> Sums:
         penalty_nano=sum(slot.penalty_nano[number] for slot in slots),
         transfer_nano=sum(slot.transfer_nano[number] for slot in slots),
         cost_nano=sum(slot.cost_nano[number] for slot in slots),
-        alone_cost_nano=sum(costs[number] for costs in outcome.alone_cost_nano),
+        alone_cost_nano=sum(costs[number] for costs in outcome.alone_cost_nano) + final_energy_nano,
     )
 
 

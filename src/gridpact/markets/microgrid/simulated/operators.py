@@ -216,7 +216,9 @@ class MicrogridAgents:
     def outcome(self) -> AgentResults:
         """Return all slot results, with the costs of the same days without trade."""
         started = time.perf_counter()
-        paired, alone_nano = simulate_paired_run(self._data, np.array(self._unbilled_nano).T)
+        unbilled_nano = np.array(self._unbilled_nano).T
+        content_uwh = self._day.sites.content_uwh
+        paired, alone_nano = simulate_paired_run(self._data, unbilled_nano, content_uwh)
         starts = list(zip(self._data.profiles.slots, self._slots, strict=True))
         forecasts = self._data.forecasts
         return AgentResults(

@@ -15,17 +15,23 @@ import numpy as np
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Forecasting, HomePattern
 from gridpact.core.model.assets import Planning
-from gridpact.core.units import PICO_PER_NANO
+from gridpact.core.units import PICO_PER_NANO, UWH_PER_WH
 from gridpact.markets.microgrid.settings import NO_STORAGE, in_slot, site_of
 from gridpact.markets.microgrid.settlement import NO_AGREEMENT, charged_wh
 from gridpact.markets.microgrid.simulated.costs import compute_net_wh, compute_unbilled_nano
 from gridpact.markets.microgrid.simulated.days import Day
 from gridpact.markets.microgrid.simulated.forecasts import has_season
-from gridpact.simulation.runner.baseline import simulate_baseline, tabulate_tariffs
+from gridpact.simulation.runner.baseline import (
+    simulate_baseline,
+    tabulate_tariffs,
+    value_final_energy,
+)
 from gridpact.simulation.runner.grid_charges import split_registers
 from gridpact.simulation.runner.population import Population
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from gridpact.core.model import Member, Turbine
     from gridpact.core.quantize import IntArray
     from gridpact.markets.microgrid.simulated.days import Data
@@ -38,13 +44,18 @@ class _Dispatch(NamedTuple):
     net_wh: IntArray
     """Positive for export; it includes the turbine."""
     turbine_wh: IntArray
+    left_wh: IntArray
+    """Drawable energy in each storage at the end, with shape (microgrids,)."""
 
 
-def simulate_paired_run(data: Data, unbilled_nano: IntArray) -> tuple[PairedEnergy, IntArray]:
+def simulate_paired_run(
+    data: Data, unbilled_nano: IntArray, content_uwh: Sequence[int]
+) -> tuple[PairedEnergy, IntArray]:
     """Return the run without a market, and its costs by microgrid and slot.
 
     Args:
         unbilled_nano: the costs of fuel and unmet green demand with the market, in that shape.
+        content_uwh: each storage's content at the end of the run with the market.
     """
     members = data.scenario.members
     # With worse forecasts than those of the bids, the market would get the credit. Homes cannot
@@ -59,21 +70,43 @@ def simulate_paired_run(data: Data, unbilled_nano: IntArray) -> tuple[PairedEner
     )
     population = Population(scenario, data.profiles, data.prices, has_market=False)
     paired = simulate_baseline(scenario, data.profiles, data.prices, population, reruns_all=True)
-    alone = _run_turbines(data, paired.net_without_market_wh)
+    net_wh = paired.net_without_market_wh
+    turbine_wh = _run_turbines(data, net_wh)
+    alone = _Dispatch(net_wh + turbine_wh, turbine_wh, _list_left_in_homes_wh(data, paired))
     if rows := [row for row, member in enumerate(members) if _needs_solver(member)]:
         solved = _solve_alone(data)
         saved_nano = (_price(data, alone)[0] - _price(data, solved)[0]).sum(axis=1)
+        tariffs = tabulate_tariffs(data.scenario, data.profiles, data.prices)
+        more_wh = (solved.left_wh - alone.left_wh).tolist()
+        for (row, _), value_nano in value_final_energy(scenario, data.profiles, tariffs, more_wh):
+            saved_nano[row] += value_nano
         # The storage of a window file is no home's battery, so only the solver runs it.
         rows = [row for row in rows if saved_nano[row] > 0 or site_of(members[row]).storage]
         alone.net_wh[rows] = solved.net_wh[rows]
         alone.turbine_wh[rows] = solved.turbine_wh[rows]
+        alone.left_wh[rows] = solved.left_wh[rows]
     costs_nano, unbilled_alone_nano = _price(data, alone)
     paired = paired._replace(
         net_without_market_wh=alone.net_wh,
         homes_without_market=(),  # The run with the market has no table of homes to compare with.
         saved_nano=unbilled_alone_nano - unbilled_nano,
+        more_stored_wh=(_floor_to_wh(content_uwh) - alone.left_wh).tolist(),
     )
     return paired, costs_nano
+
+
+def _floor_to_wh(content_uwh: Sequence[int]) -> IntArray:
+    """Convert storage contents, which like `HomeResult.stored_left_wh` count at the output."""
+    return np.array([uwh // UWH_PER_WH for uwh in content_uwh])
+
+
+def _list_left_in_homes_wh(data: Data, paired: PairedEnergy) -> IntArray:
+    """Return the energy left in each home's battery; a storage that no home ran is unchanged."""
+    left_wh = _floor_to_wh([storage.content_start_uwh for storage in data.storages])
+    rows = {member.participant_id: row for row, member in enumerate(data.scenario.members)}
+    for home in paired.homes_without_market:
+        left_wh[rows[home.participant_id]] = home.stored_left_wh
+    return left_wh
 
 
 def _build_home(member: Member) -> HomePattern | None:
@@ -92,8 +125,8 @@ def _needs_solver(member: Member) -> bool:
     return bool(site.storage or (member.home and has_own_costs))
 
 
-def _run_turbines(data: Data, net_wh: IntArray) -> _Dispatch:
-    """Let each turbine cover its microgrid's import, as far as it is cheaper than the grid."""
+def _run_turbines(data: Data, net_wh: IntArray) -> IntArray:
+    """Return each turbine's output, which covers import as far as it is cheaper than the grid."""
     turbine_wh = np.zeros_like(net_wh)
     for row, index in np.argwhere(net_wh < 0).tolist():
         lengths_s = data.profiles.slots[index].length_s, data.scenario.slot_length_s
@@ -101,7 +134,7 @@ def _run_turbines(data: Data, net_wh: IntArray) -> _Dispatch:
         retail = data.get_prices(row, index).retail_micro_per_kwh
         output_wh = _compute_economic_output_wh(turbine, retail)
         turbine_wh[row, index] = min(output_wh, -net_wh[row, index])
-    return _Dispatch(net_wh + turbine_wh, turbine_wh)
+    return turbine_wh
 
 
 def _compute_economic_output_wh(turbine: Turbine, retail_micro_per_kwh: int) -> int:
@@ -118,8 +151,8 @@ def _solve_alone(data: Data) -> _Dispatch:
     """Run the market's rolling plans without trade."""
     from gridpact.markets.microgrid.solver.proposal import plan_alone
 
-    alone = _Dispatch(*np.zeros((2, len(data.scenario.members), len(data.prices)), np.int64))
-    content_uwh: list[int] | None = None
+    net_wh, turbine_wh = np.zeros((2, len(data.scenario.members), len(data.prices)), np.int64)
+    content_uwh = [storage.content_start_uwh for storage in data.storages]
     for number in range(len(data.profiles.days)):
         day = Day(data, number, content_uwh)
         for index in range(day.first, day.end):
@@ -131,10 +164,10 @@ def _solve_alone(data: Data) -> _Dispatch:
             for row, gross in enumerate(day.read_meters(index)):
                 plan = plans[row] if day.is_member[row] else NO_AGREEMENT
                 day.sites.follow(row, plan, charged_wh(plan, gross.generated_wh))
-                alone.net_wh[row, index] = compute_net_wh(plan, gross)
-                alone.turbine_wh[row, index] = plan.turbine_wh
+                net_wh[row, index] = compute_net_wh(plan, gross)
+                turbine_wh[row, index] = plan.turbine_wh
         content_uwh = day.sites.content_uwh
-    return alone
+    return _Dispatch(net_wh, turbine_wh, _floor_to_wh(content_uwh))
 
 
 def _price(data: Data, alone: _Dispatch) -> tuple[IntArray, IntArray]:

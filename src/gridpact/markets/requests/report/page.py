@@ -18,7 +18,7 @@ from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import slot_text, start_text, zone_of
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.markets.requests.outcome import RequestOutcome
-from gridpact.simulation.reports.baseline import describe_baseline
+from gridpact.simulation.reports.baseline import describe_baseline, describe_final_energy_column
 from gridpact.simulation.reports.market import MarketReport
 from gridpact.simulation.reports.page.elements import Heading, Section, rest_note, wide_table
 from gridpact.simulation.reports.totals import Account, accounts_of
@@ -126,8 +126,9 @@ class RequestReport(MarketReport):
         digits = money_digits(costs_nano)
         rows = [self._group(name, accounts, digits) for name, accounts in self.groups.items()]
         caption = (
-            f"Net cost of each group (payments minus income). {describe_baseline(self.result)}"
-        )
+            f"Net cost of each group (payments minus income). {describe_baseline(self.result)} "
+            f"{describe_final_energy_column(self.result)}"
+        ).rstrip()
         return joined(tag("p", caption), wide_table("Costs by group", headings, rows))
 
     def _group(self, name: str, accounts: Sequence[Account], digits: int) -> tuple[str, ...]:

@@ -111,7 +111,7 @@ class MemberPages:
 
     @property
     def participants(self) -> list[str]:
-        """Ids of the participants that have a bill."""
+        """Ids of all participants."""
         return list(self._accounts)
 
     def page(self, participant: str) -> str:
@@ -283,7 +283,7 @@ def page_name(participant: str) -> str:
 
 
 def write_members(result: RunResult, folder: Path) -> dict[str, str]:
-    """Write the pages of all members that have a bill.
+    """Write the pages of all members.
 
     Returns:
         The URL of each member's page, relative to the parent of `folder`.

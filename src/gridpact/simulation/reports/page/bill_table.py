@@ -12,6 +12,7 @@ from gridpact.core.text.amounts import (
     money_fixed,
 )
 from gridpact.core.text.markup import Html, joined, tag
+from gridpact.simulation.reports.baseline import describe_final_energy_column
 from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, mark_estimate
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.names import labels_of
@@ -98,6 +99,8 @@ def bills_table(
 def _notes(result: RunResult) -> str:
     """Explain signs, marks and rounding of the amounts."""
     notes = "The member pays negative amounts and receives positive ones."
+    if final_energy := describe_final_energy_column(result):
+        notes += f" {final_energy}"
     curtailed_wh = totals_of(result).curtailed_wh
     if curtailed_wh:
         notes += (

@@ -93,7 +93,8 @@ def grid_section(result: RunResult, timeline: Timeline) -> Section | None:
             "branch may carry continuously."
         )
     if not totals.converged_slots:
-        body = joined(tag("p", words), _render_curtailments(result), _render_violations(result))
+        violations = _render_violations(result, totals)
+        body = joined(tag("p", words), _render_curtailments(result), violations)
         return Section("grid", "Grid", joined(body, pairs(_facts(result, result.grid, totals))))
     figures = (voltage_figure(result, timeline), loading_figure(result, timeline))
     extremes = tag("div", _branches(result), _buses(result), class_="columns")
@@ -103,7 +104,7 @@ def grid_section(result: RunResult, timeline: Timeline) -> Section | None:
         extremes if totals.is_complete else Html(),
         _render_curtailments(result),
         paths_part(result),
-        _render_violations(result),
+        _render_violations(result, totals),
         tag("h3", "The network"),
         pairs(_facts(result, result.grid, totals)),
     )
@@ -169,7 +170,7 @@ def _render_curtailments(result: RunResult) -> Html:
     )
 
 
-def _render_violations(result: RunResult) -> Html:
+def _render_violations(result: RunResult, totals: GridTotals) -> Html:
     """List the violations that curtailment could not resolve."""
     violations = sorted(slot_violations(result), key=lambda row: -row.violation.severity)
     if not violations:
@@ -181,8 +182,9 @@ def _render_violations(result: RunResult) -> Html:
     )
     headings = (Heading("Slot", holds="time"), Heading("Limit", holds="words"))
     title, why = "Limits violated", "This market does not curtail trades."
-    if can_curtail(result):
+    if totals.has_curtailed:
         title += " despite curtailment"
+    if can_curtail(result):
         why = (
             "Curtailing trades could not prevent these violations, which come from consumption, "
             "untraded generation and forecast errors."

@@ -30,6 +30,7 @@ from gridpact.simulation.reports.page.elements import (
     small_table,
 )
 from gridpact.simulation.reports.page.plots import Figure
+from gridpact.simulation.reports.physics import describe_overload
 from gridpact.simulation.reports.totals import (
     Totals,
     bill_digits,
@@ -80,6 +81,10 @@ def _render_gain(result: RunResult, market: MarketReport) -> Html:
         # The winners' amount alone would overstate the gain.
         sentences.insert(0, text_of(heading))
         heading = describe_net_gain(gains_nano, market.member, market.currency)
+    if overload := describe_overload(result):
+        # An overloaded grid comes first, because the gains take no account of it.
+        sentences.insert(0, text_of(heading))
+        heading = joined(overload)
     command = sharing_command(result)
     return tag(
         "div",

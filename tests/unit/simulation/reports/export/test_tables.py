@@ -231,7 +231,7 @@ def test_json_of_the_grid_homes_forecast_and_corrections(full_run: RunResult) ->
     summary = json.loads(json.dumps(run_json(full_run, None), allow_nan=False))
     flows = ("vm_min_pu", "vm_max_pu", "loading_max_percent", "losses_wh", "from_outside_wh")
     solved = run_json(drop_unsolved(full_run), None)["grid"]
-    assert summary["grid"] == solved | dict.fromkeys(flows) | {"violations": 2}
+    assert summary["grid"] == solved | dict.fromkeys(flows) | {"violations": None}
     assert solved == {
         "network": "pandapower:street.json",
         "converged_slots": 1,

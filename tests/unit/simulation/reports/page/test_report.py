@@ -26,11 +26,13 @@ from tests.unit.simulation.reports.pages import (
 )
 
 from gridpact.core.model import AccountMode, AccountPolicy, Estimated, LineKind, RunResult
+from gridpact.simulation.reports.baseline import describe_final_energy_column
 from gridpact.simulation.reports.erasure import _erase_from_page
 from gridpact.simulation.reports.estimates import MARK
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.export.tables import table_csv
 from gridpact.simulation.reports.facts import facts_of
+from gridpact.simulation.reports.markdown import report_markdown
 from gridpact.simulation.reports.member.page import MemberPages
 from gridpact.simulation.reports.page.report import report_page, write_report
 from gridpact.simulation.reports.timeline import SLOTS_DRAWN_MAX, timeline_of
@@ -229,6 +231,17 @@ def test_links_hold_exact_csv(trading_run: RunResult) -> None:
         "side,price_micro_per_kwh,energy_wh,added_up_wh\n"
         "bid,280000,1000,1000\noffer,100000,800,800\n"
     )
+
+
+def test_bills_say_when_amounts_include_final_energy(trading_run: RunResult) -> None:
+    assert not describe_final_energy_column(trading_run)
+    first, *others = trading_run.bills
+    bills = (dataclasses.replace(first, final_energy_nano=-400_000_000), *others)
+    run = dataclasses.replace(trading_run, bills=bills)
+    note = describe_final_energy_column(run)
+    assert note
+    assert note in words(parse_report(run), "bills")
+    assert note in report_markdown(run)
 
 
 def test_ledger_part_says_how_to_check(trading_run: RunResult) -> None:
