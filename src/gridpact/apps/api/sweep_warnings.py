@@ -10,6 +10,7 @@ import polars as pl
 from gridpact.apps.api.sweep_table import INPUTS, WARNINGS
 from gridpact.core.text.amounts import counted, energy_text, money_with_code, real_text
 from gridpact.core.units import NANO_PER_CENT
+from gridpact.energy.metering.import_warnings import NO_POWER_FLOW
 from gridpact.simulation.reports.baseline import AGAINST_PLAIN
 from gridpact.simulation.runner.baseline import NETTING
 
@@ -27,7 +28,9 @@ def list_setting_warnings(runs: pl.DataFrame, fields: Sequence[str], currency: s
     idle = [field for field in fields if field != SEED and _changes_nothing(runs, fields, field)]
     notes = [f"Varying {field} changes no result: its values give equal rows." for field in idle]
     cells = filter(None, runs.get_column(WARNINGS, default=()))
-    counts = Counter(warning for cell in cells for warning in cell.splitlines())
+    warnings = (warning for cell in cells for warning in cell.splitlines())
+    # `describe_unsolved_runs` reports the missing power flows of all runs together.
+    counts = Counter(warning for warning in warnings if NO_POWER_FLOW not in warning)
     notes += [
         f"In {count:,} of {len(runs):,} runs, {warning}."
         for warning, count in counts.most_common(SHOWN_MAX)

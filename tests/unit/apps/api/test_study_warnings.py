@@ -184,6 +184,7 @@ def test_studies_warn_of_slots_without_a_power_flow(tmp_path):
     assert (arrays.engine, memory.engine) == ("arrays", "memory")
     assert arrays.warnings == memory.warnings
     assert NO_POWER_FLOW in arrays.warnings[0]
+    assert not list_setting_warnings(pl.DataFrame({"warnings": arrays.warnings[:1]}), [], "EUR")
 
 
 @pytest.mark.parametrize(("deposit_micro", "engine"), [(0, "arrays"), (1000, "memory")])
