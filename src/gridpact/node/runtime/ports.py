@@ -6,12 +6,14 @@ import asyncio
 import errno
 import os
 import socket
+import sys
 import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from random import SystemRandom
+from typing import Any
 
 from gridpact.core.errors import GridpactError
 
@@ -114,7 +116,10 @@ class OwnerServer(ABC):
 
     async def start(self, path: Path) -> None:
         """Start listening, replacing any stale socket file from a killed process."""
-        self._server = await asyncio.start_unix_server(self._serve, sock=_bind_for_owner(path))
+        # From 3.13, asyncio would look up the bound address, which `unix_address` has released.
+        options: dict[str, Any] = {"cleanup_socket": False} if sys.version_info >= (3, 13) else {}
+        listener = _bind_for_owner(path)
+        self._server = await asyncio.start_unix_server(self._serve, sock=listener, **options)
         self._path = path
 
     async def close(self) -> None:
