@@ -44,7 +44,8 @@ def read_bytes(path: Path | Traversable, bytes_max: int = TEXT_BYTES_MAX) -> byt
     size = path.stat().st_size if isinstance(path, Path) else 0  # 0 for a pipe or a device
     limit = min(bytes_max, max(size, STREAM_BYTES_MAX))
     with path.open("rb") as file:
-        if size <= limit and len(data := file.read(limit + 1)) <= limit:
+        # `read` allocates as much as it is asked for, so only a stream gets the limit.
+        if size <= limit and len(data := file.read(-1 if size else limit + 1)) <= limit:
             return data
     raise too_large(str(path), limit)
 
