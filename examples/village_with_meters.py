@@ -25,7 +25,7 @@ from itertools import cycle
 from pathlib import Path
 from threading import Event, Thread
 from time import sleep
-from urllib.error import URLError
+from urllib.error import HTTPError, URLError
 
 import paho.mqtt.client as mqtt
 import uvicorn
@@ -158,6 +158,9 @@ def trades(server: str) -> bool:
     """Tell whether the market has begun."""
     try:
         return bool(read(f"{server}/api/market")["speed"])
+    except HTTPError as error:
+        error.close()
+        return False
     except URLError:
         return False
 

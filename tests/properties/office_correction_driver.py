@@ -169,7 +169,8 @@ class Mistakes:
             invoice, fact = self.rng.choice(invoices), self.rng.choice(["fees", "vat"])
             self.run(lambda office: cancel(office, invoice["number"], self.key, self.today))
             self.edit(fact)
-            self.send_close(month := int(invoice["period"][5:]))
+            month = int(invoice["period"][5:])
+            self.send_close(month, accept=["setting_adopted", "setting_differs"])
             self.facts[month][fact] = self.settings[fact]
             self.counts["edits after a cancellation"] += 1
 

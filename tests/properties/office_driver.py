@@ -224,12 +224,12 @@ class Sequence:
     def send_all_readings(self):
         self.send_readings(DAYS)
 
-    def send_close(self, month, attempts=4):
+    def send_close(self, month, attempts=4, accept=()):
         def close_month(office):
             close(office, f"2026-{month:02}", self.key, self.today)
 
         try:
-            self.run(close_month, ClosePeriod(f"2026-{month:02}"))
+            self.run(close_month, ClosePeriod(f"2026-{month:02}"), accept=accept)
         except InputError as error:
             self.counts["closes refused"] += 1
             if "Close it first" in str(error):
@@ -239,7 +239,7 @@ class Sequence:
                 self.send_all_readings()
             if attempts == 1:
                 raise
-            self.send_close(month, attempts - 1)
+            self.send_close(month, attempts - 1, accept)
         self.read_documents()
 
     # Events

@@ -27,9 +27,9 @@ class Twin:
         self.step += 1
         self.rng.seed(f"{self.seed} {self.step}")
 
-    def send_close(self, month, attempts=4):
+    def send_close(self, month, attempts=4, accept=()):
         state = self.rng.getstate()
-        super().send_close(month, attempts)
+        super().send_close(month, attempts, accept)
         self.rng.setstate(state)
 
     def write_member_table(self):
@@ -53,12 +53,12 @@ class OnValidators(Twin):
         super().send_readings(days)
         compare_readings(self.folder, self.home / "readings.csv")
 
-    def send_close(self, month, attempts=4):
+    def send_close(self, month, attempts=4, accept=()):
         compare_readings(self.folder)
         if check_agreed_prices(Office.open(self.folder)):
             number = run("validator", "proposal", "new", self.folder, "--prices").split()[1]
             approve_by_partners(self.folder, number)
-        super().send_close(month, attempts)
+        super().send_close(month, attempts, accept)
 
 
 @seeds(1, 8)

@@ -96,7 +96,7 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Invoices:
 def page(issued: Invoices, browser: Browser) -> Iterator[Page]:
     """Open the checker as a local file, at the screen size of a phone."""
     path = issued.home / "check.html"
-    assert call("checker", path).code == 0
+    assert call("ledger", "checker", path).code == 0
     context = browser.new_context(locale="en-GB", viewport={"width": 390, "height": 844})
     page = context.new_page()
     page.goto(path.as_uri())
@@ -418,6 +418,8 @@ def test_removing_any_check_changes_the_result_for_a_forgery(
 ) -> None:
     """Each mutant accepts a forgery, or rejects it for a different reason."""
     page = browser.new_page()
+    (blank := tmp_path / "blank.html").touch()
+    page.goto(blank.as_uri())  # A page without an address has no Web Crypto.
     cases = [[b64encode(data).decode(), code] for _, data, code in forgeries(issued)]
     cases += [
         [b64encode(data).decode(), code] for data, code, why in archived_cases(archived) if why

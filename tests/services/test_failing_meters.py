@@ -259,7 +259,10 @@ def check_device(story, home):
         start_s
         for start_s in SLOTS
         for failure in home.failures
-        if -HOUR_S <= start_s - failure.start_s <= FAILURE_S + MESSAGE_S
+        if start_s - failure.start_s >= -HOUR_S
+        # A new meter's register is lower, so the day after it is in doubt too.
+        if start_s - failure.start_s - 24 * HOUR_S * (failure.fault is Fault.EXCHANGE)
+        <= FAILURE_S + MESSAGE_S
     }
     assert set(SLOTS) - spoiled <= measured
     counted_wh, true_wh = add_up(energies.values()), add_up(truth.values())
