@@ -368,7 +368,7 @@ def test_the_make_targets_of_the_readme_exist():
 
 
 def test_make_help_lists_the_targets():
-    command = ["make", "--silent", "help"]
+    command = ["make", "--silent", "--no-print-directory", "help"]
     output = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
     targets = re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text(encoding="utf-8"))
     assert {line.split()[0] for line in output.splitlines()} == set(targets) - {"test-list"}

@@ -488,7 +488,7 @@ def test_a_saved_proof_reads_as_verify_prints_it(
     """This includes a proof that a member has no bill."""
     for name in ("bill/m2/2026-11", "bill/m9/2026-11"):
         path = tmp_path / "bill.proof"
-        proved = call("prove", issued.home / LEDGER, "--state", name, "-o", path)
+        proved = call("ledger", "prove", issued.home / LEDGER, "--state", name, "-o", path)
         root = proved.out.split("--root ")[1].split()[0]
         result = call("verify", path, "--root", root)
         reason, text = check_file(page, path.read_bytes(), root)
