@@ -264,7 +264,15 @@ def erase_invoiced_member(parent):
     document, pdf = list_issued(consortium)[0]
     data = pdf.read_bytes()
     with clock_at(date(2027, 6, 1)):
-        run("community", "bank", "write-off", consortium.office, document.number)
+        run(
+            "community",
+            "bank",
+            "write-off",
+            consortium.office,
+            document.number,
+            "--accept",
+            "large_write_off",
+        )
         run("community", "forget", consortium.office, "Ada Moser", "--accept", "erasure_final")
     return consortium.third, data
 

@@ -143,7 +143,9 @@ def test_devnet_runs_a_network_which_goes_on_another_time(tmp_path: Path) -> Non
 def test_a_devnet_that_is_killed_politely_stops_its_validators(network: Devnet) -> None:
     home = network.homes["validator-1"]
     command = "from gridpact.apps.cli import main; main()"
-    process = subprocess.Popen([sys.executable, "-c", command, "devnet", "--out", home.parent])
+    process = subprocess.Popen(
+        [sys.executable, "-c", command, "validator", "devnet", "--out", home.parent]
+    )
 
     async def until_it_answers() -> None:
         await (await RemoteEngine.connect(network.sockets)).close()
