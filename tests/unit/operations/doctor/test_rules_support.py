@@ -80,7 +80,7 @@ def test_doctor_suggests_the_next_rules_until_they_are_proposed(net):
     listen(net, {name: {"rules": NEXT + 1} for name in (B, C, D)})
 
     def list_remedies():
-        findings = call("doctor", net.home, "--json").json["findings"]
+        findings = call("validator", "doctor", net.home, "--json").json["findings"]
         rows = [row for row in findings if (row["check"], row["level"]) == ("upgrade", "warning")]
         return [row["remedy"] for row in rows]
 
@@ -101,7 +101,7 @@ def test_the_survey_tells_old_releases_from_missing_answers(net):
 @pytest.mark.parametrize("others", [{C: OLD, D: OLD}, {C: OLD}, {}])
 def test_no_proposal_is_sent_unless_a_quorum_has_the_rules(net, others):
     listen(net, {B: NEW} | others)
-    outcome = call("proposal", "new", net.home, "--rules", NEXT)
+    outcome = call("validator", "proposal", "new", net.home, "--rules", NEXT)
     assert (outcome.code, net.sent) == (2, [])
     assert "rules_unsupported" in outcome.err
     assert {C, D} <= set(outcome.err.replace(",", "").split())
@@ -111,17 +111,17 @@ def test_no_proposal_is_sent_unless_a_quorum_has_the_rules(net, others):
 def test_the_proposer_and_the_voters_are_warned_of_a_minority(net, last):
     listen(net, {B: NEW, C: NEW} | last)
     for command in (("new", net.home, "--rules", NEXT), ("list", net.home)):
-        [proposal] = call("proposal", *command, "--json").json["proposals"]
+        [proposal] = call("validator", "proposal", *command, "--json").json["proposals"]
         assert (D in (proposal["rules_warning"] or "")) == (last != {D: NEW})
 
 
 def test_only_the_approval_that_would_stop_the_ledger_is_rejected(net):
     listen(net, {B: NEW, C: OLD, D: OLD})
     net.propose(governance.changes(rules=NEXT))
-    assert "0.4.9" in call("proposal", "approve", net.home, 1).out
-    assert call("proposal", "reject", net.home, 1).code == 0
+    assert "0.4.9" in call("validator", "proposal", "approve", net.home, 1).out
+    assert call("validator", "proposal", "reject", net.home, 1).code == 0
     net.commit(C, Kind.VOTE, Vote(1, 1))
-    assert "rules_unsupported" in call("proposal", "approve", net.home, 1).err
+    assert "rules_unsupported" in call("validator", "proposal", "approve", net.home, 1).err
     assert net.sent == [Kind.VOTE] * 2
 
 
@@ -130,7 +130,7 @@ def test_an_old_release_leaves_the_enactment_to_the_nodes(net, monkeypatch):
     net.propose(governance.changes(rules=NEXT))
     net.commit(C, Kind.VOTE, Vote(1, 1))
     monkeypatch.setattr(rules_support, "RULES_VERSION", RULES_VERSION)
-    [proposal] = call("proposal", "approve", net.home, 1, "--json").json["proposals"]
+    [proposal] = call("validator", "proposal", "approve", net.home, 1, "--json").json["proposals"]
     assert (proposal["state"], net.sent) == ("approved", [Kind.VOTE])
     assert f"{OWN} (" in proposal["rules_warning"]
 

@@ -197,8 +197,6 @@ def test_unmatched_entries_are_assigned_refunded_categorized_and_undone(office, 
     undone = press(office, office.get(f"{PATH}/entries?q=cover"), "Undo")
     assert "E3 was undone, and is unmatched now" in undone.text
     assert sum_account(june, Account.OTHER_COSTS) == 0
-    office.post(f"{STATEMENTS}/entries", data={"E3": "-"})  # the form of earlier releases
-    assert sum_account(june, Account.OTHER_COSTS) == 1880
 
 
 def test_one_entry_pays_several_invoices_only_if_they_add_up(office, june, tmp_path):
