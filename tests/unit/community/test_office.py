@@ -115,7 +115,7 @@ def test_a_day_waits_for_everybody_who_takes_part(office: Office) -> None:
 def test_a_week_in_which_somebody_joins_is_settled(office: Office) -> None:
     """Ben's column is empty in the first four days of quarter hours."""
     join(office, TABLE + f"Ben Kern;{BEN};Verbrauch;05.11.2026\n")
-    rows = [f"Zeit;{ADA};{SUN};{BEN}"]
+    rows = [f"Zeit;{ADA} (kWh);{SUN} (kWh);{BEN} (kWh)"]
     for quarter in range(7 * 96):
         time = datetime(2026, 11, 1, tzinfo=UTC) + timedelta(minutes=15 * quarter)
         rows.append(f"{time:%d.%m.%Y %H:%M};0,250;0,500;" + "0,250" * (quarter >= 4 * 96))

@@ -41,7 +41,7 @@ def test_each_quarter_hour_has_the_price_of_its_clock_time(office, tmp_path, day
     office = edit_settings(
         office, time_table() + time_table("night", "22:00-02:30", "2026-01-01 = 7", 5)
     )
-    rng, rows, expected = Random(3), [f"Zeit;{ADA};{SUN}"], {7: 0, 8: 0, 12: 0}
+    rng, rows, expected = Random(3), [f"Zeit;{ADA} (kWh);{SUN} (kWh)"], {7: 0, 8: 0, 12: 0}
     moment = datetime(day.year, day.month, day.day, tzinfo=VIENNA).astimezone(UTC)
     while (local := moment.astimezone(VIENNA)).date() == day:
         energy_wh, hour = rng.randrange(100, 900), local.hour + local.minute / 60

@@ -63,7 +63,7 @@ def test_a_clock_change_is_invoiced_from_files_in_another_interval(
     trade(folder, end_s + 60)
     for slot_s in (start_s, end_s - slot_minutes * 60):
         assert read_value(folder, position_key("orders", "m1", MARKET, slot_s), SlotOrders)
-    run("community", "import", folder, path)
+    run("community", "import", folder, path, "--set", "unit=kwh")
     assert "nothing new" in run("community", "import", folder, path)
     advance(folder, end_s + 2 * 3600 + 60)
     ada_wh, sun_wh, ben_wh = invoice(folder, f"{last_day:%Y-%m}")
@@ -118,7 +118,7 @@ def test_a_pause_a_new_key_and_a_second_metering_point_are_invoiced(tmp_path):
     path = tmp_path / "days.csv"
     path.write_text("\n".join([f"Zeit;{ADA};{heat_pump};{BEN};{SUN}", *rows]), "utf-8")
     advance(folder, at(33, 1), away_until_s=at(33))
-    run("community", "import", folder, path)
+    run("community", "import", folder, path, "--set", "unit=kwh")
     assert invoice(folder, "2026-11") == [48_000, 64_000, 16_000]
     # Closing has ended the days. The same file again is no correction that comes too late.
     assert "too late" not in run("community", "import", folder, path)

@@ -304,7 +304,7 @@ def test_header_problems(tmp_path: Path) -> None:
         ),
         (
             f"{HEADER}\nb1,a\x07n,1,bid,1,1\n".encode(),
-            "orders.csv:2: participant 'a\\x07n' has control characters",
+            "orders.csv:2: has a control character",
         ),
     ],
 )
@@ -397,12 +397,15 @@ s3,bob,11,offer,5,10
     )
 
 
-def test_the_new_file_replaces_the_old_one_and_leaves_nothing_beside_it(tmp_path: Path) -> None:
+def test_the_new_file_replaces_our_own_and_keeps_the_users(tmp_path: Path) -> None:
     path = tmp_path / "trades.csv"
     path.write_text("old")
-    write_trades(path, clear_file(tmp_path, BOOKS.format(1)))
+    for _ in range(2):
+        write_trades(path, clear_file(tmp_path, BOOKS.format(1)))
     assert path.read_text().startswith("trade_id,")
-    assert sorted(entry.name for entry in tmp_path.iterdir()) == ["orders.csv", "trades.csv"]
+    assert (tmp_path / "trades-2.csv").read_text() == "old"
+    names = sorted(entry.name for entry in tmp_path.iterdir())
+    assert names == [".gridpact-files", "orders.csv", "trades-2.csv", "trades.csv"]
     umask = os.umask(0)
     os.umask(umask)
     assert path.stat().st_mode & 0o777 == 0o666 & ~umask

@@ -85,7 +85,7 @@ def office(tmp_path_factory):
     community("advance", "2027-02-02")
     assert list_unaccepted(folder / LEDGER, [FAULTY, LATE]) == [str(LATE)]
     run("validator", "approval", "approve", consortium.third, LATE)
-    community("close", "2027-01")
+    community("close", "2027-01", "--accept", "market_estimates")
     assert count_confirmed_days(folder / LEDGER, DAYS) == 1
     deliver(*(VILLAGE.write_file(parent, day) for day in DAYS))
     community("advance", "2027-03-01T03:00")
