@@ -87,7 +87,8 @@ def import_readings(folder, net_wh):
         rows.append(f"{day(1):%d.%m.%Y} {hour:02}:00;" + ";".join(cells).replace(".", ","))
     path = folder.parent / "readings.csv"
     path.write_text("\n".join(rows) + "\n", encoding="utf-8")
-    run("community", "import", folder, path)
+    # The random readings let a solar plant feed in at night.
+    run("community", "import", folder, path, "--accept", "night_feed_in")
 
 
 def sign_factors(folder, series):
