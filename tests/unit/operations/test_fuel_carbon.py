@@ -87,8 +87,10 @@ def import_readings(folder, net_wh):
         rows.append(f"{day(1):%d.%m.%Y} {hour:02}:00;" + ";".join(cells).replace(".", ","))
     path = folder.parent / "readings.csv"
     path.write_text("\n".join(rows) + "\n", encoding="utf-8")
-    # The random readings let a solar plant feed in at night.
-    run("community", "import", folder, path, "--accept", "night_feed_in")
+    # Random readings do not follow the sun as real ones do.
+    run(
+        "community", "import", folder, path, "--accept=night_feed_in", "--accept=swapped_directions"
+    )
 
 
 def sign_factors(folder, series):
