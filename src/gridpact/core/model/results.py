@@ -315,6 +315,11 @@ class CarbonResult:
     """Slots that could not be traced, each with the reason."""
     mix: CarbonMix
 
+    @property
+    def is_complete(self) -> bool:
+        """Whether every slot was traced; otherwise the statements lack some of the carbon."""
+        return None not in self.slots
+
 
 @dataclass(frozen=True, slots=True)
 class Gate:

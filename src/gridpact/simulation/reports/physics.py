@@ -324,7 +324,7 @@ def intensity_text(carbon_ug: int, energy_wh: int) -> str:
 
 def carbon_totals(result: RunResult) -> CarbonTotals | None:
     """Sum carbon over all slots; None unless every slot was traced."""
-    if result.carbon is None or None in result.carbon.slots:
+    if result.carbon is None or not result.carbon.is_complete:
         return None
     stated = frame_of(result, CARBON_STATEMENTS).select(CONTRACTUAL.split()).sum()
     return sum_carbon(frame_of(result, CARBON_SLOTS), result.carbon.residual_ug, stated.row(0))

@@ -95,7 +95,10 @@ class ResultBuilder:
         notes = self._credits(income)
         paid_nano, received_nano = (int(amounts.sum()) for amounts in baseline.without_market)
         system, money_residual = self._accounts()
-        cycles, statements = read_allowance_results(self.store) if trader.allowances else ((), ())
+        carbon = self._carbon()
+        # The ledger counts an untraced slot as zero, so an overloaded grid would owe the least.
+        has_allowances = trader.allowances is not None and carbon is not None and carbon.is_complete
+        cycles, statements = read_allowance_results(self.store) if has_allowances else ((), ())
         ineffective = list_ineffective_settings(self.scenario, self.engine, self.validators)
         scores = trader.scores
         if not ENGINES[self.engine].weighted:  # The ledger's weights never reached the engine.
@@ -114,7 +117,7 @@ class ResultBuilder:
             homes=outcome.homes,
             home_series=trader.home_series,
             forecast=outcome.forecast,
-            carbon=self._carbon(),
+            carbon=carbon,
             gains=Gains(income[True], received_nano, -income[False], -paid_nano),
             energy_residual_wh=sum(
                 abs(slot.metered_net_wh - (slot.state.grid_export_wh - slot.state.grid_import_wh))

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from tests.unit.apps.cli.small_run import CommandResult, call
-from tests.unit.simulation.runner.small_day import Village, run, traced
+from tests.unit.simulation.runner.small_day import FEEDER, Village, run, traced
 
 from gridpact.core.model import AllowancePolicy, AllowanceRule, LaterAllocation
 from gridpact.core.text.amounts import money_with_code
@@ -164,6 +164,19 @@ def test_audit_detects_missing_allowances(tmp_path: Path, monkeypatch: pytest.Mo
     violations = audit_ledger(run(scenario, tmp_path).ledger).violations
     assert violations
     assert all("allowances of trading" in text for text in violations)
+
+
+def test_untraced_slots_leave_no_allowance_totals(tmp_path: Path) -> None:
+    scenario = replace(traced(tmp_path), allowances=TRADING, slot_length_s=3 * 3600)
+    thin = FEEDER["lines.csv"].format(ampere=0.2, r=2_000)
+    (tmp_path / "feeder" / "lines.csv").write_text(thin, encoding="utf-8")
+    result = run(scenario, tmp_path).result
+    assert result.carbon is not None
+    assert result.carbon.untraced
+    assert result.allowance_statements == ()
+    assert run_json(result, None)["allowances"] is None
+    assert "Allowances" not in facts_of(result)
+    assert result.money_residual_nano == 0
 
 
 def test_personal_accounts_move_money_only_between_members(tmp_path: Path) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from gridpact.core.model import (
@@ -66,9 +66,16 @@ Energy and carbon both balance: the sources are imports, generation and discharg
 are load, charging, losses and exports. `import_mg_per_kwh` is the intensity of imports.
 """
 
+
+def _list_complete_statements(result: RunResult) -> Sequence[CarbonStatementResult]:
+    # An untraced slot also lowers later days, because the carbon that it stored is unknown.
+    carbon = result.carbon
+    return carbon.statements if carbon is not None and carbon.is_complete else ()
+
+
 CARBON_STATEMENTS: Table[CarbonStatementResult] = Table(
     "carbon_statements",
-    lambda result: result.carbon.statements if result.carbon is not None else (),
+    _list_complete_statements,
     (*OF_DAY, *fields(f"{PHYSICAL} {CONTRACTUAL} lines", of="statement")),
 )
 """One row per day and participant.

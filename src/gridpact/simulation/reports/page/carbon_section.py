@@ -57,8 +57,11 @@ def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
     totals = carbon_totals(result)
     if totals is None:
         untraced = counted(result.carbon.slots.count(None), "slot")
+        missing = (
+            "totals of carbon or allowances" if result.scenario.allowances else "carbon totals"
+        )
         words = (
-            f"{untraced} could not be traced, so the run has no carbon totals. "
+            f"{untraced} could not be traced, so the run has no {missing}. "
             f"tables/{CARBON_SLOTS.name}.parquet lists the traced slots."
         )
         return Section("carbon", "Carbon", tag("p", words))

@@ -98,6 +98,8 @@ def test_one_untraced_slot_leaves_no_totals(result: RunResult) -> None:
     assert carbon_totals(incomplete) is None
     assert "kg" not in part(incomplete)
     assert len(frame_of(incomplete, table("carbon_slots"))) == len(result.slots) - 1
+    assert frame_of(incomplete, table("carbon_statements")).is_empty()
+    assert not frame_of(incomplete, table("carbon_lines")).is_empty()
 
 
 def test_bars_sum_to_the_consumption(result: RunResult) -> None:
