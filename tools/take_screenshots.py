@@ -26,6 +26,36 @@ DESKTOP, OVERVIEW, CONFIRMATION, PHONE = (1280, 800), (1280, 960), (900, 600), (
 TIMEOUT_S = 600
 DEMO = ("--demo", "--begin", "14", "--speed", "1")
 SECRET = token_urlsafe()
+STREET = """
+version = 2
+name = "street"
+currency = "EUR"
+time_zone = "Europe/Berlin"
+first_day = 2016-04-04
+days = 3
+slot_length_s = 3600
+tariff = { retail = 0.32, feed_in = 0.08, network_fee = 0.05 }
+profiles = { source = "simbench" }
+battery = { capacity_wh = 5000, charge_w = 2500 }
+
+[population]
+homes = 20
+load_percent = 250
+battery_percent = 25
+vehicle_percent = 40
+heat_pump_percent = 30
+heat_pump = { power_w = 3000 }
+
+[[population.vehicle]]
+name = "car"
+capacity_wh = 60_000
+charge_w = 11_000
+from = "18:00"
+to = "07:00"
+arrival_wh = 30_000
+needed_wh = 38_000
+"""
+"""Scenario of the sweep in the researcher's guide."""
 
 
 def capture_pages(page: Page, address: str) -> None:
@@ -97,6 +127,21 @@ def capture_restore(page: Page, parent: Path) -> None:
         page.screenshot(path=PICTURES / "restore.png")
 
 
+def capture_sweep(page: Page, parent: Path) -> None:
+    """Sweep a street's PV share, and take the chart of its gains."""
+    scenario = parent / "street.toml"
+    scenario.write_text(STREET, "utf-8")
+    options = "--vary=population.pv_percent=25,50,75", "--vary=seed=1..5"
+    command = [*GRIDPACT, "sweep", str(scenario), *options, "--out", str(parent / "sweep")]
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    resize(page, DESKTOP)
+    page.goto((parent / "sweep" / "index.html").as_uri())
+    chart = page.locator("#plot-gain")
+    chart.scroll_into_view_if_needed()
+    chart.locator(".point").first.wait_for()
+    chart.screenshot(path=PICTURES / "sweep-gains.png")
+
+
 def resize(page: Page, size: tuple[int, int]) -> None:
     """Set the width and the height of the browser's window."""
     page.set_viewport_size({"width": size[0], "height": size[1]})
@@ -142,6 +187,7 @@ def main() -> None:
         context.set_default_timeout(TIMEOUT_S * 1000)
         with serve(*DEMO) as (address, _):
             capture_pages(context.new_page(), address)
+        capture_sweep(context.new_page(), Path(temporary))
         os.environ[PASSPHRASE] = SECRET
         capture_restore(context.new_page(), Path(temporary))
 
