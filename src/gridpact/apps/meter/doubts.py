@@ -47,8 +47,8 @@ def describe_fault(states: States, limits: Limits) -> str:
         is_repeated = state.doubt_until_ms - state.doubt_since_ms > DOUBT_MS * 3 // 2
         if is_repeated and 0 < state.last.at_ms < state.doubt_until_ms:
             return (
-                "A register falls again and again, so no slot is measured and energy is missing. "
-                "If it is reset every night, name the lifetime counter with `import` and `export`."
+                "A register falls again and again, so no slot is measured. If it is reset every "
+                "night, name the lifetime counter with `import` and `export`."
             )
         if state.is_retired or state.seen_ms - state.last.at_ms <= MAX_MEASURED_GAP_MS:
             continue

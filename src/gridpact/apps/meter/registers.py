@@ -51,7 +51,7 @@ class RegisterState(NamedTuple):
     doubt_until_ms: int = 0
     """A slot that begins before this time is estimated, because its energy is unproven."""
     owed_milliwh: int = 0
-    """By how much the register may still step back up."""
+    """Part of earlier falls that later rises have not yet offset."""
     step_milliwh: int = 0
     """Greatest common divisor of the values since the latest break; only for messages."""
 

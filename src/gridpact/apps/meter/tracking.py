@@ -16,7 +16,7 @@ A load and a step back up send the same messages, so no rule tries to tell them 
 2. Any other message is held, and is silence. A steep rise is counted if the next one confirms it.
 3. If the meter instead counts on from the held values, counting restarts at the second reading.
 4. A jump is spread over the time since any register last rose.
-5. A fall is owed, and doubtful rises pay it instead of being counted.
+5. A fall is owed, and doubtful rises pay it instead of being counted. A nightly reset is not.
 
 This module uses neither a clock nor storage.
 """
@@ -182,6 +182,9 @@ def _restart(state: RegisterState, sample: Sample, until_ms: int, limits: Limits
     """Continue from a reading; the time from the meter's last rise to `until_ms` is in doubt."""
     fall_milliwh = _find_fall(state, sample, limits)
     owed_milliwh = state.owed_milliwh if sample.at_ms < state.doubt_until_ms else 0
+    # A counter that begins again night after night lags behind no saved value, and owes nothing.
+    was_in_doubt = state.doubt_since_ms < sample.at_ms - DOUBT_MS // 2 < state.doubt_until_ms
+    is_reset = was_in_doubt and fall_milliwh > sample.milliwh
     # Another source may have counted the time in which this register was retired.
     since_ms = sample.at_ms - 1 if state.is_retired else state.alive_ms
     if fall_milliwh > 0:  # The last rise may have been the wrong value, so its interval counts too.
@@ -193,7 +196,7 @@ def _restart(state: RegisterState, sample: Sample, until_ms: int, limits: Limits
         last=sample,
         alive_ms=sample.at_ms,
         doubt_since_ms=state.doubt_since_ms if is_prolonged else since_ms,
-        owed_milliwh=max(0, owed_milliwh + fall_milliwh),
+        owed_milliwh=0 if is_reset else max(0, owed_milliwh + fall_milliwh),
         step_milliwh=0,
     )
     warning = (

@@ -259,6 +259,24 @@ def test_counter_that_is_reset_every_night_gets_advice(store):
     assert "`import`" in store.get_fault()
 
 
+@pytest.mark.parametrize(("period_s", "load_kw"), [(60, 4), (300, 2), (300, 11)])
+def test_counter_that_is_reset_every_night_is_counted_from_the_second_night(
+    store, period_s, load_kw
+):
+    """The load runs for two hours a day, so the counter never gets 25 kWh behind."""
+
+    def read(at_s):
+        day_s = at_s % 86_400
+        return {"day": (0.1 * day_s + load_kw * min(max(day_s - 36_000, 0), 7200)) / 3600}
+
+    feed(store, 80_100, 4 * 86_400 + 1801, read, period_s)
+    break_wh = 3 * 100 * period_s / 3600
+    true_wh = 2400 + 2000 * load_kw
+    for day in (2, 3):
+        counted_wh = sum(slot[1] for slot in list_slots(store) if slot[0] // 96 == day)
+        assert true_wh - break_wh - 1 <= counted_wh <= true_wh
+
+
 @pytest.mark.parametrize("shift_s", [-10 * 86_400, 7200])
 def test_doubt_lasts_a_day_across_a_jump_of_the_clock(store, shift_s):
     read = lag_behind({1200: -3})
