@@ -29,8 +29,6 @@ class ProbeOutcome(Enum):
     REFUSED = auto()
     """The peer has proved its identity, and closed the connection on seeing our certificate."""
     REMOVED = auto()
-    NO_STATUS = auto()
-    """The peer greets, but its release does not answer probes."""
     ANSWERED = auto()
 
 
@@ -76,7 +74,9 @@ async def _read_response(reader: asyncio.StreamReader) -> Probe:
         hello = decode(Hello, (await read_frame(reader, FRAME_BYTES_MAX))[1:])
         frame = await read_frame(reader, FRAME_BYTES_MAX)
     except (OSError, asyncio.IncompleteReadError):
-        return Probe(ProbeOutcome.REFUSED if hello is None else ProbeOutcome.NO_STATUS, hello=hello)
+        if hello is None:
+            return Probe(ProbeOutcome.REFUSED)
+        return Probe(ProbeOutcome.NO_VALIDATOR, "it sends no status", hello)
     if frame[:1] != bytes([STATUS_CHANNEL]):
         return Probe(
             ProbeOutcome.REMOVED, hello=hello

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from gridpact.core.version import __version__
 from gridpact.ledger.kernel.versions import is_newer
 from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.node.p2p.probe import Probe, ProbeOutcome
+from gridpact.node.p2p.probe import Probe
 from gridpact.operations.doctor.facts import LedgerFacts
 from gridpact.operations.doctor.findings import Finding
 
@@ -26,10 +26,7 @@ def check_versions(ledger: LedgerFacts | None, probes: Mapping[str, Probe]) -> I
         needed = max([ledger.rules, *(p.request.changes.rules for p in ledger.proposals)])
     for name, result in probes.items():
         remedy = f"Ask the administrator of {name} to upgrade."
-        if result.outcome is ProbeOutcome.NO_STATUS:
-            message = f"{name} runs a release that reports neither its version nor its clock."
-            yield Finding("peer-software", "warning", message, remedy)
-        elif result.received is not None:
+        if result.received is not None:
             status = result.received.status
             message = f"{name} runs gridpact {status.software}"
             if status.rules < needed:

@@ -356,10 +356,10 @@ def test_proposed_rules_and_the_software_of_each_validator(net):
         examine(net.home, "software", "upgrade", "peer-software"),
         "warning: .* last written by gridpact 99.0",
         f"error: Proposal 1 asks for rules version {newer}, which this software lacks",
-        "warning: operator runs a release that reports neither",
         f"warning: b runs gridpact 99.0, not {__version__}",
         f"warning: c runs .* up to version {RULES_VERSION}, not {newer}",
     )
+    assert any(re.match("error: operator .* no status", line) for line in examine(net.home, "peer"))
 
 
 def test_unreadable_parts_are_findings_and_stop_no_other_check(net):
