@@ -139,10 +139,6 @@ class MeterValues:
         in_time.export_wh[late] = np.maximum(0, substitute_wh)
         return in_time, actual
 
-    def read_in_time(self, index: int) -> list[SlotReading]:
-        """Return each meter's reading right after a slot, with substitutes for late ones."""
-        return self.read_columns(index, index + 1)[0].list_readings()[0]
-
     def read_actual(self, index: int) -> list[SlotReading]:
         """Return each meter's actual reading for a slot."""
         return self._measure(slice(index, index + 1)).list_readings()[0]

@@ -88,10 +88,6 @@ class SimulationSource:
             speed=now.speed,
         )
 
-    def clock_text(self, time_s: int) -> str:
-        """Format a market time in the members' time zone."""
-        return f"{datetime.fromtimestamp(time_s, self.zone):%H:%M}"
-
     @asynccontextmanager
     async def running(self, _: Litestar) -> AsyncIterator[None]:
         """Start the market in the background, and stop it when the server shuts down."""

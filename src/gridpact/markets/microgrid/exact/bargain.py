@@ -29,11 +29,6 @@ class Bargain:
         """Total savings of all microgrids over the window."""
         return sum(self.savings_pico)
 
-    @property
-    def first_loses(self) -> bool:
-        """Whether the first period costs more than without trade, to the benefit of later ones."""
-        return sum(self.first_savings_pico) < 0
-
 
 def bargain_of(alone: Account, together: Account, weights: Sequence[int]) -> Bargain:
     """Split the surplus of a window and of its first period by weights."""
