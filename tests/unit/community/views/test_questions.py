@@ -290,3 +290,27 @@ def test_an_unused_joining_date_is_asked_about(tmp_path, header, cells, fields):
     path = tmp_path / "members.csv"
     path.write_text(f"Name;Zählpunkt;{header}\nAda;{ADA};{cells}\n", "utf-8")
     assert [question.field for question in read_members(path).questions] == fields
+
+
+@pytest.mark.parametrize(
+    ("per", "renamed", "cents"),
+    [
+        ("once", "{2026-11-01 = 15}", []),
+        ("joining", "{2020-01-01 = 15, 2027-01-01 = 20}", []),
+        ("once", "{2026-12-01 = 15}", [1500, 1500]),  # Another day makes it another fee.
+    ],
+)
+def test_a_renamed_fee_is_not_billed_again(office, per, renamed, cents):
+    amount = "{2026-11-01 = 15}" if per == "once" else "{2020-01-01 = 15}"
+    fee = '[fees.{}]\ntext = "{}"\nper = "{}"\namount = {}'
+    old = fee.format("entry", "Entry", per, amount)
+    office = edit_settings(office, old)
+    import_table(office, "ab", "2026-11-01", "2026-11-01")
+    month(office)
+    assert sum(bool(line.one_off_fee) for d in close_period(office, NOVEMBER) for line in d.lines)
+    office = replace_setting(office, old, fee.format("beitrag", "Beitrag", per, renamed))
+    assert bool(Community(office.folder).list_questions()) == bool(cents)
+    days = (date(2026, 12, day) for day in range(1, 32))
+    take(office, days_file(office.folder.parent / "december.csv", days))
+    lines = [line for document in close_period(office, "2026-12") for line in document.lines]
+    assert [line.net_cents for line in lines if line.one_off_fee] == cents
