@@ -12,7 +12,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.findings import build_stop
 from gridpact.community.office import command_line
 from gridpact.community.question_types import Question
-from gridpact.community.views.questions import list_plain_questions
+from gridpact.community.views.questions import LASTING, list_plain_questions
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, join_messages, verbatim
 
@@ -69,6 +69,7 @@ def answer_accepted(session: Session, accepted: Sequence[Finding]) -> Iterator[N
         item
         for item in list_plain_questions(session.office)
         if item.finding in accepted
+        or item.finding.code in codes.intersection(LASTING)
         or (item.finding.code in codes and (item.id, item.value) not in before)
     ]
     if questions:

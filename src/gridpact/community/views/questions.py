@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.office import Office
 
-_LASTING = {"retail_without_vat": "retail-vat", "supplier_duties": "supplier-duties"}
+LASTING = {"retail_without_vat": "retail-vat", "supplier_duties": "supplier-duties"}
 """The id of the question for each warning that actions give themselves, by its code.
 
 An answer covers the warning with any values, as the setting `acknowledged` does.
@@ -117,21 +117,27 @@ def check_questions(office: Office, period: str) -> list[Finding]:
 def apply_answers(office: Office, findings: Iterable[Finding]) -> Iterator[Finding]:
     """Leave out the lasting warnings that were answered, and say how to answer the others."""
     for finding in findings:
-        if finding.code in _LASTING and finding.level is not Level.NOTE:
-            question = Question(_LASTING[finding.code], finding)
+        if finding.code in LASTING and finding.level is not Level.NOTE:
+            question = Question(LASTING[finding.code], finding)
             yield from (item.finding for item in select_open(office, [question]))
         else:
             yield finding
+
+
+def ask_before_change(office: Office, findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Turn the unanswered lasting warnings into questions, for the action that causes them."""
+    for finding in apply_answers(office, findings):
+        yield finding if finding.level is Level.NOTE else replace(finding, level=Level.CONFIRM)
 
 
 def _ask_about_lasting_warnings(office: Office) -> Iterator[Question]:
     mode = get_mode(office)
     for finding in mode.check_prices():
         if finding.level is not Level.NOTE:
-            yield Question(_LASTING[finding.code], finding, changes_documents=False)
+            yield Question(LASTING[finding.code], finding, changes_documents=False)
     code = "supplier_duties"
     # Without an answer, this takes a pass over the producers' readings.
-    if code in office.settings.acknowledged or _LASTING[code] in read_answers(office.folder):
+    if code in office.settings.acknowledged or LASTING[code] in read_answers(office.folder):
         return
     days = _list_recent_days(office)
     # Where many producers would make all days slow, a few days show the duties already. Without
@@ -141,7 +147,7 @@ def _ask_about_lasting_warnings(office: Office) -> Iterator[Question]:
         # An organiser's market has a paragraph for each seller, which its own page lists.
         text = join_messages(" ", *texts[:2], "…" if texts[2:] else "")
         finding = Finding("supplier_duties", Level.WARNING, text)
-        yield Question(_LASTING[code], finding, changes_documents=False)
+        yield Question(LASTING[code], finding, changes_documents=False)
 
 
 def _list_recent_days(office: Office) -> list[date]:

@@ -4,6 +4,7 @@ import json
 
 import pytest
 from tests.support.document_cases import INVOICE
+from tests.support.questions import apply_after_stop, apply_as_person
 from tests.support.trading_community import TABLE, found, run
 
 from gridpact import Community
@@ -23,10 +24,14 @@ def community(tmp_path):
     return Community(found(tmp_path, "auction").folder)
 
 
-def charge_vat(community, more=""):
+def build_edit(community, more=""):
     old = read_settings_text(community.folder)
     text = old.text.replace('vat = "small_business"', f'{more}\nvat = "standard"')
-    return community.apply(SaveSettings(old._replace(text=text))).findings
+    return SaveSettings(old._replace(text=text))
+
+
+def charge_vat(community, more=""):
+    return apply_as_person(community.folder, build_edit(community, more), CODE)
 
 
 def select(findings):
@@ -45,12 +50,24 @@ def test_each_step_up_to_the_first_invoice_gives_the_price_with_vat(community, t
     table.write_text(TABLE.replace("Ada Moser", "Ada Kern"), "utf-8")
     assert select(community.apply(ImportMembers(table)).findings) == [("warning", "38.4")]
     assert select(check_close(community)) == [("warning", "38.4")]
-    assert select(community.plan(ChangeTerms({"retail": "25"})).findings) == [("warning", "30")]
+    assert select(community.plan(ChangeTerms({"retail": "25"})).findings) == [("confirm", "30")]
     assert select(community.plan(ChangeTerms({"retail": "26.6666"})).findings) == [
-        ("warning", "32")
+        ("confirm", "32")
     ]
     assert "38.4" in run("community", "status", community.folder)
     assert "38.4" in run("community", "terms", community.folder)
+
+
+def test_starting_to_charge_vat_stops_until_the_price_is_confirmed(community):
+    apply_after_stop(community.folder, build_edit(community), CODE)
+    assert community.list_questions() == []
+
+
+def test_a_price_under_vat_is_asked_about_once(community):
+    charge_vat(community)
+    assert not community.plan(ChangeTerms({"network_fee": "4"})).questions
+    apply_after_stop(community.folder, ChangeTerms({"retail": "27"}), CODE)
+    assert select(community.plan(ChangeTerms({"retail": "28"})).findings) == []
 
 
 def test_an_answered_warning_stays_quiet(community, tmp_path):

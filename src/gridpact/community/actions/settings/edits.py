@@ -27,7 +27,7 @@ from gridpact.community.payments.ledger_balances import begin_tracking
 from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.trading.own_price_checks import check_lost_prices, check_self_signed_prices
 from gridpact.community.views.billing.price_change_questions import ask_about_price_changes
-from gridpact.community.views.questions import apply_answers, select_open
+from gridpact.community.views.questions import ask_before_change, select_open
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -48,7 +48,8 @@ class SaveSettings(Action[list[str], int]):
     def plan(self, office: Office, today: date) -> Plan[list[str]]:
         """Check the settings, and list the keys that change."""
         before = office.settings.first_billed_day
-        after = check_settings(office, self.settings).settings.first_billed_day
+        changed = check_settings(office, self.settings)
+        after = changed.settings.first_billed_day
         findings = []
         if before and (after or date.min) < before:
             text = Message(
@@ -57,6 +58,8 @@ class SaveSettings(Action[list[str], int]):
                 day=before,
             )
             findings.append(Finding("earlier_periods_offered", Level.CONFIRM, text))
+        if not get_mode(office).check_prices():  # The market's prices have all taxes so far.
+            findings += ask_before_change(office, get_mode(changed).check_prices())
         texts = read_settings_text(office.folder).text, self.settings.text
         old, new = (_flatten(msgspec.toml.decode(text)) for text in texts)
         return Plan([key for key in old | new if old.get(key) != new.get(key)], findings)
@@ -75,7 +78,6 @@ class SaveSettings(Action[list[str], int]):
         has_new_vat = any(key.partition(".")[0] == "vat" for key in keys)
         findings: list[Finding] = []
         if has_new_vat:
-            findings += apply_answers(office, get_mode(office).check_prices())
             findings += check_vat(office)
             findings += check_self_signed_prices(office)
             findings += check_lost_prices(office)
