@@ -31,10 +31,15 @@ class Entry(NamedTuple):
     """Whether this may duplicate another bank entry, which keeps it out of the journal."""
 
     @property
+    def is_cash(self) -> bool:
+        """Whether this is a cash entry."""
+        return self.voucher[0] == "C"
+
+    @property
     def keys(self) -> tuple[int | None, int | None]:
         """The id of the bank entry and the id of the cash entry, one of which is None."""
         number = int(self.voucher[1:])
-        return (number, None) if self.voucher[0] == "E" else (None, number)
+        return (None, number) if self.is_cash else (number, None)
 
 
 def select_vouchers(db: Connection) -> dict[str, Entry]:

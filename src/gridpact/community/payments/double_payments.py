@@ -1,7 +1,8 @@
-"""Payments that the bank has made twice: from a withdrawn SEPA file, and from its replacement."""
+"""Payments that count twice: from a withdrawn SEPA file and its replacement, or also as cash."""
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level
@@ -19,6 +20,39 @@ if TYPE_CHECKING:
 
     from gridpact.community.banking import Batch
     from gridpact.community.office import Office
+    from gridpact.community.payments.reconciliation import Reconciliation
+
+CASH_SHIFT_MAX = timedelta(days=14)
+"""Largest gap between a bank entry and a cash entry that may be the same money."""
+
+
+def check_cash_payments(books: Reconciliation) -> Iterator[Finding]:
+    """Ask about newly booked transfers that overpay an invoice by the amount of a cash payment."""
+    cash = {
+        part: entry
+        for entry in books.entries.values()
+        if entry.is_cash
+        for part in entry.payment.parts
+    }
+    for entry in books.entries.values() if cash else ():
+        old = books.stored.get(entry.id)
+        for reference, cents in set(entry.payment.parts).difference(
+            old.payment.parts if old else ()
+        ):
+            other = cash.get((reference, cents))
+            if other is None or abs(other.row.day - entry.row.day) > CASH_SHIFT_MAX:
+                continue
+            item = books.matcher.items[reference]
+            # The bank's execution of a SEPA file is certainly other money than the cash.
+            if item.open_cents * cents < 0 and not read_attempts(books.office).get(reference):
+                text = Message(
+                    "Entry {entry} pays the same amount on {number} as the cash payment {cash}. "
+                    "Continue only if it was paid twice. Otherwise undo the cash payment first.",
+                    entry=entry.label,
+                    number=item.valid_number,
+                    cash=other.label,
+                )
+                yield Finding("cash_repeated", Level.CONFIRM, text)
 
 
 def note_replaced_files(office: Office, batches: Sequence[Batch]) -> Iterator[Finding]:

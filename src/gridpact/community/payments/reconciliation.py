@@ -177,7 +177,7 @@ class Reconciliation:
             "the payout, its table lacks the minus sign. {remedy}",
             number=self.matcher.items[references[0]].valid_number,
             remedy=Message("Import that file again with --direction out.").in_browser(
-                Message("Undo the import, and take a statement with signs, such as CAMT.053.")
+                Message("Import that file again, and press “Read as money paid”.")
             ),
         )
 

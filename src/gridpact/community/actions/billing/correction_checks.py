@@ -19,6 +19,7 @@ from gridpact.community.billing.series import Series
 from gridpact.community.database.period_facts import read_period_facts
 from gridpact.community.findings import Finding, Level
 from gridpact.community.views.backups.unrecorded import list_incomplete
+from gridpact.community.views.books.entry_checks import check_entry_vat
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import read_reductions
 from gridpact.core.text.translation import Message, Money, join_messages
@@ -66,6 +67,7 @@ def check_correction(
         before_cents = deductions.sum_lost()
         deductions.days.assume_correction(period, office.settings.vat)
         yield from _report_input_vat(office, deductions.sum_lost() - before_cents)
+        yield from check_entry_vat(office)
 
 
 def check_corrected_drafts(

@@ -21,6 +21,7 @@ from gridpact.community.payments.diverted_transfers import (
 from gridpact.community.payments.lost_batches import check_ignored_sums
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.entries import Category
+from gridpact.community.views.books.entry_checks import check_counted_twice, check_new_category
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -52,7 +53,10 @@ class AddCashEntry(Action[None, str]):
             raise InputError([Problem("--date", Message("Enter a date such as 2027-01-31."))])
         if not self.cents:
             raise InputError([Problem("amount", Message("The amount must not be zero."))])
-        return Plan(None, needs_key=False)
+        if self.category.is_neutral:
+            return Plan(None, needs_key=False)
+        findings = check_counted_twice(office, self.day, self.cents, is_cash=True)
+        return Plan(None, findings, needs_key=False)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[str]:
         """Store the entry."""
@@ -73,6 +77,8 @@ class CategorizeEntry(Action[None, None]):
         """Check an unmatched bank entry, for which a category decides that it pays no invoice."""
         findings = [transfer.question.finding for transfer in self._find_diverted(office)]
         findings += check_ignored_sums(office, self._list_decided(office), today)
+        if not self.category.is_neutral:
+            findings += check_new_category(office, self.voucher)
         return Plan(None, findings, needs_key=False)
 
     def _list_decided(self, office: Office) -> list[Entry]:

@@ -31,6 +31,7 @@ from gridpact.community.office import command_line
 from gridpact.community.payments.statement_balances import read_coverage
 from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.cash_tables import describe_comparison
+from gridpact.community.views.books.entry_checks import check_entry_vat
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.corrections.plan import CorrectionPlan, plan_correction
 from gridpact.core.errors import InputError, Problem
@@ -164,6 +165,7 @@ class LockYear(Action[None, None]):
             findings.append(Finding("unmatched_entries", Level.CONFIRM, text))
         if self.is_locked:
             findings += self._check_bank(office)
+            findings += check_entry_vat(office, self.year)
         return Plan(None, findings, needs_key=False)
 
     def _check_bank(self, office: Office) -> Iterator[Finding]:

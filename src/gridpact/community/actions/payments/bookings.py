@@ -23,6 +23,7 @@ from gridpact.community.payments.diverted_transfers import (
     find_diverted_transfers,
     store_questions,
 )
+from gridpact.community.payments.double_payments import check_cash_payments
 from gridpact.community.payments.lost_batches import check_ignored_sums, find_lost_batches
 from gridpact.community.payments.other_items import suggest_accounts
 from gridpact.community.payments.reconciliation import Reconciliation, check_ledger_behind
@@ -32,6 +33,7 @@ from gridpact.community.payments.statement_balances import (
     store_records,
 )
 from gridpact.community.readings.import_log import hash_file, record_imported
+from gridpact.community.views.books.entry_checks import check_counted_twice
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -251,6 +253,9 @@ def draft_booking(
     findings += (transfer.question.finding for transfer in diverted)
     unassigned = [entry for entry in decided if entry.state is State.IGNORED]
     findings += check_ignored_sums(office, unassigned, today)
+    for row in (entry.row for entry in unassigned):
+        findings += check_counted_twice(office, row.day, row.cents, is_cash=False)
+    findings += check_cash_payments(books)
     digests = [hash_file(path) for path in files]
     return Draft(
         books, today, statements, row_ids, scope, tuple(kept), records, digests, findings, diverted

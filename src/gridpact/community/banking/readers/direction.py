@@ -26,7 +26,11 @@ _BARE_ROWS_MAX = 3
 
 A longer one may be a credit card statement, so the user is asked.
 """
-_RETURN = re.compile(r"(sepa )?(rucklastschrift|retourlastschrift|returned direct debit)\b")
+_RETURN = re.compile(
+    r"(sepa )?(rucklastschrift|retourlastschrift|ruckbelastung|lastschrift ?(ruckgabe|retoure)"
+    r"|(ruckgabe|retoure|storno) (sepa )?(lastschrift|incasso)|(returned|unpaid) direct debit"
+    r"|direct debit (return|reversal)|rejet (de )?prelevement|prelevement impaye)\b"
+)
 """Start of a returned debit's text. A member's transfer "nach Rücklastschrift" starts otherwise."""
 
 

@@ -218,7 +218,8 @@ def test_a_period_stays_in_the_text_by_which_stored_payments_are_recognized():
 
 def test_a_return_without_a_sign_is_not_taken_for_a_payment():
     table = "Datum;Betrag;Verwendungszweck|15.07.2026;12,00;{} 2026-0001"
-    with pytest.raises(InputError):
-        read(table.format("Rücklastschrift"))
+    for word in ("Rücklastschrift", "Rückbelastung", "Retoure SEPA-Lastschrift", "Storno incasso"):
+        with pytest.raises(InputError):
+            read(table.format(word))
     assert cents(table.format("Rücklastschrift"), direction="out") == [-1200]
     assert cents(table.format("Zahlung nach Rücklastschrift")) == [1200]

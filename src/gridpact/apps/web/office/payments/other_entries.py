@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from litestar import Response, get, post
 
 from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
@@ -50,7 +51,10 @@ def add_entry(request: WebRequest) -> Response[Any]:
     category = read_category(form)
     if form.is_valid:
         try:
-            outcome = perform(request, AddCashEntry(day, _SIGNS[kind] * cents, text, category))
+            action = AddCashEntry(day, _SIGNS[kind] * cents, text, category)
+            if question := ask_about_warnings(request, action, f"{PATH}/cash"):
+                return question
+            outcome = perform(request, action)
         except InputError as error:
             form.add_problems(error)
         else:

@@ -32,6 +32,7 @@ from gridpact.community.actions.payments.bank import (
 )
 from gridpact.community.actions.payments.bookings import BookingOutcome, Report
 from gridpact.community.actions.types import ActionOutcome
+from gridpact.community.banking.items import Statement
 from gridpact.community.banking.readers.mapping import ASK, ColumnQuestionError
 from gridpact.community.findings import Level
 from gridpact.core.errors import InputError
@@ -92,6 +93,9 @@ def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[A
         has_news=draft.has_news,
         preview=plan.digest,
         mapping_query=urlencode({**answers, "columns": ASK}),
+        direction_query=urlencode({**answers, "direction": "out"})
+        if "direction" not in answers and all(map(_may_be_money_paid, report.statements))
+        else "",
     )
 
 
@@ -135,6 +139,13 @@ def undo_statements(
     """Take the latest import out of the books."""
     outcome = perform(request, UndoImport(range(first, last + 1), matched or ()))
     return redirect(request, PATH, outcome.summary)
+
+
+def _may_be_money_paid(statement: Statement) -> bool:
+    """Return whether a statement is a table with one column of amounts, none of them negative."""
+    has_one_column = len(statement.columns) == len(("date", "amount"))
+    is_positive = min((row.cents for row in statement.rows), default=0) > 0
+    return has_one_column and is_positive and not statement.balance_checked
 
 
 def _start_booking(
