@@ -6,12 +6,13 @@ import json
 import re
 from bisect import bisect_right
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 import polars as pl
 
 from gridpact.core.errors import InputError, Problem, closest, shown
-from gridpact.core.files import DATA_BYTES_MAX, read_bytes
+from gridpact.core.files import read_bytes
 from gridpact.core.model.file_notes import FileNotes
 from gridpact.energy.metering.detection.time_axis import list_time_columns
 from gridpact.energy.tables import limits
@@ -143,7 +144,7 @@ def read_columns(
             # Without byte order marks and zeros, JSON starts alike in UTF-8 and UTF-16.
             head = stream.read(256).translate(None, b"\xef\xbb\xbf\xff\xfe\0")
         if head.lstrip().startswith((b"{", b"[{", b"[\n", b"[\r")):
-            return _read_json(path.name, decode_text(read_bytes(path, DATA_BYTES_MAX), path.name))
+            return _read_json(path.name, read_bytes(path))
     except (OSError, ValueError) as error:
         raise unreadable_file(path, error) from error
     if path.suffix.lower() == ".zip":
@@ -190,12 +191,15 @@ def _clean(column: pl.Series) -> list[str]:
     return cells.str.replace_all("\u2212", "-").to_list()
 
 
-def _parse_json(name: str, text: str) -> object:
-    """Parse JSON, and stop as soon as it has too many distinct keys."""
+def _parse_json(name: str, data: bytes) -> object:
+    """Parse JSON unless it has too many values, and stop as soon as it has too many keys."""
+    values = sum(map(data.count, b",[{"))
+    limits.check_limit(name, values, limits.JSON_VALUES_MAX, "commas and brackets")
+    text = decode_text(data, name)
     keys: set[str] = set()
 
     def count_keys(record: dict[str, object]) -> dict[str, object]:
-        keys.update(record)
+        keys.update(islice(record, _JSON_KEYS_MAX + 1))
         if len(keys) > _JSON_KEYS_MAX:
             message = (
                 f"has more than {_JSON_KEYS_MAX} distinct keys; give all records the same keys, "
@@ -213,9 +217,9 @@ def _parse_json(name: str, text: str) -> object:
         raise damaged_file(name, "JSON", error) from error
 
 
-def _read_json(name: str, text: str) -> Columns:
+def _read_json(name: str, data: bytes) -> Columns:
     """Read parallel lists (Energy-Charts, Open-Meteo) or a list of records (aWATTar and others)."""
-    content = _parse_json(name, text)
+    content = _parse_json(name, data)
     top: dict[str, Any] = content if isinstance(content, dict) else {"data": content}
     if isinstance(top.get("outputs"), dict):
         top = top["outputs"]

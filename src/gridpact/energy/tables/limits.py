@@ -14,11 +14,16 @@ CELLS_MAX = 250_000_000
 """Rows times columns of a CSV or Parquet file."""
 WORKBOOK_CELLS_MAX = 25_000_000
 """Rows times columns up to the last filled cell, added over all sheets."""
+JSON_VALUES_MAX = 1_000_000
+"""Commas and opening brackets of a JSON series, which bound the objects that parsing creates."""
 JSON_CELLS_MAX = 25_000_000
 """Records times their distinct keys in a JSON series."""
 MEMORY_BYTES_MAX = 3 * 2**30
 """Memory of the process that reads workbooks, where even an empty cell takes 32 bytes."""
-LINE_CHARACTERS_MAX = 4_000_000
+MEMORY_BYTES_MIN = 240_000_000
+MEMORY_PER_BYTE = 20
+"""Memory that a workbook may use for each unpacked byte, between those two bounds."""
+LINE_BYTES_MAX = 4_000_000
 ARCHIVE_FILES_MAX = 50_000
 """Files in a ZIP archive, which may be a workbook."""
 
@@ -30,6 +35,7 @@ def check_limit(name: str, count: int, limit: int, unit: str) -> None:
             "bytes": Message("bytes"),
             "bytes after unpacking": Message("bytes after unpacking"),
             "files": Message("files"),
+            "commas and brackets": Message("commas and brackets"),
             "rows": Message("rows"),
             "columns": Message("columns"),
             "cells": Message("cells"),

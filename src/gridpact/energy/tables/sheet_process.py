@@ -114,6 +114,8 @@ os.register_at_fork(after_in_child=_reset_after_fork)
 
 def serve() -> None:
     """Answer the parent's requests. This is the child's main function."""
+    # Older releases of fastexcel use pyarrow if they can import it, which reserves 1 GB.
+    sys.modules["pyarrow"] = None  # type: ignore[assignment]
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     inherited, hard = resource.getrlimit(resource.RLIMIT_DATA)
     connection = Connection(sys.stdin.fileno())

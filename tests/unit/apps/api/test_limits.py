@@ -19,10 +19,9 @@ from gridpact.core.text.translation import read_catalogue
 from gridpact.energy.carbon.io.solved_flow_elements import read_object
 from gridpact.energy.grid import load_network
 from gridpact.energy.series.columns import read_columns
-from gridpact.energy.tables import csv_table, limits
+from gridpact.energy.tables import csv_table, limits, sheet_process
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
-from gridpact.energy.tables.sheet_size import has_too_many_cells
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.node.membership.community_accounts import COMMUNITY_ACCOUNTS, read_community_accounts
 from gridpact.node.membership.settings import NODE
@@ -121,14 +120,37 @@ def test_a_long_line_late_in_a_large_table_is_not_read(tmp_path):
         open_table(path)
 
 
-@pytest.mark.parametrize("value", [1, "text", None])
-def test_a_stray_cell_of_a_workbook_counts_only_if_it_is_filled(tmp_path, value):
+@pytest.mark.parametrize("line_end", ["\n", "\r\n", "\r"])
+def test_a_line_of_a_table_may_reach_its_limit(tmp_path, monkeypatch, line_end):
+    monkeypatch.setattr(csv_table, "_CHECKED_FIRST_BYTES", 0)
+    path = tmp_path / "late.csv"
+    lines = ["id,name", *["1,Ann"] * 70_000, "2,".ljust(limits.LINE_BYTES_MAX, "x"), "3,Ben"]
+    path.write_text(line_end.join(lines), newline="")
+    open_table(path)
+    lines[-2] += "x"
+    path.write_text(line_end.join(lines), newline="")
+    with rejected_in_little_memory(path.name):
+        open_table(path)
+
+
+def test_the_values_of_a_series_are_counted_before_it_is_parsed(tmp_path):
+    path = tmp_path / "series.json"
+    path.write_text('{"data": [' + "{}," * 5_000_000 + "{}]}")
+    with rejected_in_little_memory(path.name):
+        read_columns(path)
+
+
+def test_the_stated_cells_of_a_large_workbook_are_added_before_it_is_read(tmp_path, monkeypatch):
+    monkeypatch.setattr(limits, "MEMORY_BYTES_MIN", 0)  # Every workbook is large.
+    monkeypatch.setattr(sheet_process, "convert_in_child", None)
     path = tmp_path / "stray.xlsx"
     with xlsxwriter.Workbook(path) as book:
-        sheet = book.add_worksheet()
-        sheet.write_row(0, 0, ["id", "name"])
-        sheet.write(999_999, 60, value, book.add_format({"bold": True}))
-    assert has_too_many_cells(path.read_bytes(), limits.WORKBOOK_CELLS_MAX) == (value is not None)
+        for _ in range(2):
+            sheet = book.add_worksheet()
+            sheet.write_row(0, 0, ["id", "name"])
+            sheet.write(999_999, 12, 1)
+    with rejected_in_little_memory(path.name):
+        open_table(path)
 
 
 CALLS = {

@@ -19,6 +19,7 @@ from gridpact.core.errors import InputError
 from gridpact.energy.tables import limits, sheet_process
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table, open_tables
+from gridpact.energy.tables.sheets import load_sheets
 
 PIDFD_OPEN = 434
 """The number of Linux's system call; not every build of Python has `os.pidfd_open`."""
@@ -149,6 +150,16 @@ def test_distant_format_and_large_declared_dimension_are_harmless(tmp_path):
     assert read_values(open_table(path)) == ["1", "2"]
 
 
+def test_memory_grows_with_the_size_of_a_workbook(tmp_path):
+    path = write_xlsb(tmp_path / "m.xlsb", [["x"] * 10] * 2, first_row=999_999)
+    replace_in_part(path, "xl/worksheets/1.bin", struct.pack("<I", 999_999), bytes(4))
+    assert_too_large(path)
+    with zipfile.ZipFile(path, "a", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("xl/media/image1.bmp", bytes(100_000_000))
+    with path.open("rb") as file:
+        assert load_sheets(file, path.name, limits.WORKBOOK_CELLS_MAX)["June"].width == 10
+
+
 def test_impossible_count_of_strings_is_rejected(tmp_path):
     path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
     replace_in_part(path, "xl/sharedStrings.xml", b'uniqueCount="', b'uniqueCount="99999999999')
@@ -190,7 +201,7 @@ def test_distant_xls_cell_is_rejected(tmp_path, old, new):
         ("csv", "ROWS_MAX", 1, "has 2 rows"),
         ("csv", "COLUMNS_MAX", 1, "has 2 columns"),
         ("csv", "CELLS_MAX", 3, "has 4 cells"),
-        ("csv", "LINE_CHARACTERS_MAX", 12, "a line of more than 12 characters"),
+        ("csv", "LINE_BYTES_MAX", 12, "a line of more than 12 bytes"),
         ("parquet", "ROWS_MAX", 1, "has 2 rows"),
         ("parquet", "COLUMNS_MAX", 1, "has 2 columns"),
         ("parquet", "CELLS_MAX", 3, "has 4 cells"),
