@@ -30,13 +30,14 @@ from gridpact.community.readings.amounts import (
     compare_amounts,
     sum_intervals,
 )
-from gridpact.community.readings.day_parts import compare_part
+from gridpact.community.readings.day_parts import compare_part, select_scaled
 from gridpact.community.readings.shapes import check_shapes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator
 
     from gridpact.community.readings.amounts import DayTotals
+    from gridpact.community.readings.day_parts import PartComparison
     from gridpact.core.quantize import IntArray
 
     Meter = dict[int, IntArray]
@@ -182,36 +183,63 @@ def plant_faults(
                 yield label, bool(ask([community.members[name]], faulty, stored))
 
 
+def compare_parts(
+    community: Community, change: Callable[[Meter], Meter], hours: tuple[int, int], number: int
+) -> Iterator[tuple[str, int, IntArray, PartComparison | None]]:
+    """Change some hours of a day of each meter; yield name, direction, the day and the result."""
+    for name, meter in community.meters.items():
+        active = {side: wh[number : number + 1] for side, wh in meter.items()}
+        try:
+            changed = change({side: wh for side, wh in active.items() if wh.sum() >= 1000})
+        except KeyError:
+            continue
+        for side, (wh,) in changed.items():
+            hour = np.arange(len(wh)) * 24 // len(wh)
+            is_included = (hours[0] <= hour) & (hour < hours[1])
+            earlier = range(number - REFERENCE_DAYS, number)
+            usual = {FIRST + timedelta(day): meter[side][day].tolist() for day in earlier}
+            result = compare_part(wh.tolist(), is_included, usual, FIRST + timedelta(number), side)
+            yield name, side, np.where(is_included, wh, meter[side][number]), result
+
+
 def check_parts(
     community: Community, change: Callable[[Meter], Meter], hours: tuple[int, int]
-) -> Iterator[bool]:
-    """Change some hours of every tenth day of each meter; yield whether that part is asked."""
-    for meter in community.meters.values():
-        for number in range(REFERENCE_DAYS, community.days, 10):
-            active = {side: wh[number : number + 1] for side, wh in meter.items()}
-            try:
-                changed = change({side: wh for side, wh in active.items() if wh.sum() >= 1000})
-            except KeyError:
-                continue
-            for side, (wh,) in changed.items():
-                hour = np.arange(len(wh)) * 24 // len(wh)
-                is_included = (hours[0] <= hour) & (hour < hours[1])
-                earlier = range(number - REFERENCE_DAYS, number)
-                usual = {FIRST + timedelta(day): meter[side][day].tolist() for day in earlier}
-                day = FIRST + timedelta(number)
-                yield bool(compare_part(wh.tolist(), is_included, usual, day, side))
+) -> Iterator[tuple[bool, bool, int]]:
+    """Change a part of every tenth day.
+
+    Yields:
+        Whether the meter's own file is asked, whether a file of five changed meters is, and the
+        surplus Wh that are billed because neither its own file nor the whole day is asked.
+    """
+    for number in range(REFERENCE_DAYS, community.days, 10):
+        parts = list(compare_parts(community, change, hours, number))
+        for index, (name, side, wh, result) in enumerate(parts):
+            file = (parts[index - back] for back in range(5))
+            group = {other: item for other, own, _, item in file if item and own == side}
+            is_asked = bool(result and result.is_scaled)
+            surplus_wh = 0 if is_asked else int((wh - community.meters[name][side][number]).sum())
+            if surplus_wh > 0:
+                new = sum_meter(name, {side: wh[np.newaxis]}, number)
+                stored = community.select(number - HISTORY_DAYS, number, [name])
+                if ask([community.members[name]], new, stored):
+                    surplus_wh = 0
+            yield is_asked, bool(select_scaled(group)), surplus_wh
 
 
 def print_parts(communities: Collection[Community]) -> None:
     """Print how often a file's part of a day raises a question."""
     factors = {label: fault for label, fault in FAULTS.items() if " x " in label}
-    print(" " * 26, *(f"{f'{first} to {end} h':>11}" for first, end in PARTS))
+    print("Asked in a file of one meter, and of five; the largest surplus that passes, in kWh")
+    print(" " * 26, *(f"{f'{first} to {end} h':>18}" for first, end in PARTS))
     for label, change in ({"true readings": lambda meter: meter} | factors | CHANGES).items():
-        results = (
-            [asked for item in communities for asked in check_parts(item, change, hours)]
-            for hours in PARTS
-        )
-        print(f"{label:26}", *(f"{sum(asked) / max(len(asked), 1):11.1%}" for asked in results))
+        cells = []
+        for hours in PARTS:
+            results = [
+                result for item in communities for result in check_parts(item, change, hours)
+            ]
+            alone, together, surplus_wh = np.array(results).T
+            cells.append(f"{alone.mean():7.1%}{together.mean():7.1%}{surplus_wh.max() / 1000:4.0f}")
+        print(f"{label:26}", *cells)
 
 
 def build_homes(loads: list[IntArray], plants: list[IntArray]) -> Community:

@@ -9,15 +9,23 @@ from __future__ import annotations
 from collections import defaultdict
 from functools import cache
 from itertools import pairwise
+from math import gcd
+from statistics import median, median_low
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.members.terms import ledger_point_id, point_id
-from gridpact.community.readings.amounts import DayTotal, find_nearest, sum_intervals
+from gridpact.community.readings.amounts import (
+    CONSUMPTION,
+    REFERENCE_DAYS_MIN,
+    DayTotal,
+    find_nearest,
+    sum_intervals,
+)
 from gridpact.community.readings.series import FED_IN, TAKEN
-from gridpact.community.readings.shapes import find_part_factor
+from gridpact.community.readings.shapes import RANGE_FACTOR, SCALE_FACTOR, is_scaled_part
 from gridpact.energy.tables.calendar import day_bounds
 
 if TYPE_CHECKING:
@@ -38,6 +46,10 @@ BASE_HOURS_MIN = 10
 """Length from which a part shows a base load. A car can charge throughout a shorter one."""
 MORNING_HOUR = 6
 """The end of the night, in whose hours no solar plant hides the base load."""
+ODDS_MIN = 10_000
+"""Odds against chance from which a common divisor counts: five multiples of 10, or eight of 4."""
+RAMP_HOURS, SPREAD_W_MIN = 3, 3_000
+"""The hours in which a charge begins, tapers and ends, and the power that a heat pump can add."""
 
 
 class _Part(NamedTuple):
@@ -57,6 +69,17 @@ class KnownDays(NamedTuple):
     """The import's new readings, by member id and day."""
     new: DayTotals
     stored: DayTotals
+
+
+class PartComparison(NamedTuple):
+    """A meter's part of a day beside the same hours of its reference days."""
+
+    factor: float
+    """The energy as a multiple of the usual one."""
+    is_scaled: bool
+    """Whether the meter's own values show a wrong factor."""
+    is_high: bool
+    """Whether it draws far more than ever, which a wrong factor or a new car can cause."""
 
 
 def find_scaled_parts(
@@ -93,7 +116,7 @@ def find_scaled_parts(
                     return (stored.taken_wh, stored.given_wh)[direction]
         return []
 
-    factors: Factors = defaultdict(dict)
+    groups: dict[tuple[date, bytes, int], dict[str, PartComparison]] = defaultdict(dict)
     for part in _list_parts(readings):
         name = point_id(part.point)
         ((start_s, _),) = day_bounds(part.day, 1, office.settings.zone)
@@ -109,9 +132,20 @@ def find_scaled_parts(
                 day: read_intervals(part.point, direction, day)
                 for day in find_nearest(measured, part.day)
             }
-            if factor := compare_part(wh.tolist(), part.is_included, usual, part.day, direction):
-                factors[series][part.day] = factor
+            if result := compare_part(wh.tolist(), part.is_included, usual, part.day, direction):
+                groups[part.day, part.is_included.tobytes(), direction][name] = result
+    factors: Factors = defaultdict(dict)
+    for (day, _, direction), group in groups.items():
+        for name in select_scaled(group):
+            factors[name, direction][day] = group[name].factor
     return factors
+
+
+def select_scaled(group: Mapping[str, PartComparison]) -> list[str]:
+    """Return the meters with a wrong factor among those that have the same part of a day."""
+    # A wrong unit raises all meters of a file, but most households get no new car on one day.
+    is_common = sum(part.is_high for part in group.values()) > max(1, len(group) / 2)
+    return [name for name, part in group.items() if part.is_scaled or (is_common and part.is_high)]
 
 
 def _list_parts(readings: Readings) -> Iterator[_Part]:
@@ -135,19 +169,48 @@ def compare_part(
     usual: Mapping[date, Sequence[int]],
     day: date,
     direction: int,
-) -> float | None:
-    """Return a part's energy as a multiple of the usual one, if it seems to have a wrong factor.
+) -> PartComparison | None:
+    """Compare a part of a day with the reference days; return None if too few have energy in it.
 
     Args:
         wh: all intervals of the day, of which `is_included` marks those of the part.
         usual: the intervals of the reference days.
     """
     known = {other: _sum_part(values, is_included) for other, values in usual.items() if values}
-    return find_part_factor(_sum_part(wh, is_included), known, day, direction)
+    energies_wh = [total.energy_wh for total in known.values() if total.energy_wh]
+    wh = (np.array(wh) * is_included).tolist()
+    part = _sum_part(wh, is_included)
+    if len(energies_wh) < REFERENCE_DAYS_MIN or part.shape is None:
+        return None
+    # The fewer values a part has, the larger their common divisor must be to be no accident.
+    multiple = gcd(*wh) // max(median_low(gcd(*usual[other]) for other in known), 1)
+    is_chance = multiple ** max(len(set(wh) - {0}) - 1, 0) < ODDS_MIN
+    part = part._replace(shape=part.shape._replace(resolution_wh=0 if is_chance else gcd(*wh)))
+
+    factor = part.energy_wh / median(energies_wh)
+    hours_w = _sum_hours(wh)
+    known_w = max(int(_sum_hours(usual[other]).max()) for other in known)
+    is_beyond = factor > SCALE_FACTOR and int(hours_w.max()) > known_w * RANGE_FACTOR
+    is_high = direction == CONSUMPTION and is_beyond
+    # A car lifts its hours by one constant power, so they differ no more than the household's do.
+    lifted_w = np.sort(hours_w[hours_w > known_w])[RAMP_HOURS:]
+    spread_w = int(np.ptp(lifted_w)) if len(lifted_w) else 0
+    is_uneven = spread_w > max(known_w * RANGE_FACTOR, SPREAD_W_MIN)
+    is_scaled = (is_high and is_uneven) or is_scaled_part(part, known, day, direction)
+    return PartComparison(factor, is_scaled, is_high)
+
+
+def _sum_hours(day_wh: Sequence[int]) -> NDArray[np.int64]:
+    """Return the mean power of each hour of a day, in W."""
+    firsts = np.arange(0, len(day_wh), round(len(day_wh) / 24))
+    return np.add.reduceat(np.array(day_wh, dtype=np.int64), firsts)
 
 
 def _sum_part(day_wh: Sequence[int], is_included: NDArray[np.bool_]) -> DayTotal:
-    """Summarize some hours of a day, whose intervals may differ from those of `is_included`."""
+    """Summarize some hours of a day, whose intervals may differ from those of `is_included`.
+
+    The resolution is that of the whole day, because a few values do not show it.
+    """
     count = len(day_wh)
     is_included = is_included[np.arange(count) * len(is_included) // count]
     wh = np.array(day_wh)
@@ -160,4 +223,4 @@ def _sum_part(day_wh: Sequence[int], is_included: NDArray[np.bool_]) -> DayTotal
         values = wh[: count * MORNING_HOUR // 24] if has_night else wh[is_included]
         two_hours = np.ones(round(count / 12), dtype=np.int64)
         base_w = int(np.convolve(values, two_hours, "valid").min()) // 2
-    return total._replace(shape=total.shape._replace(base_w=base_w))
+    return total._replace(shape=total.shape._replace(base_w=base_w, resolution_wh=gcd(*day_wh)))

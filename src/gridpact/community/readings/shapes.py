@@ -120,8 +120,8 @@ def check_shapes(
     return findings
 
 
-def find_part_factor(part: DayTotal, known: Days, day: date, direction: int) -> float | None:
-    """Return the factor by which a part of a day is scaled, or None if it is plausible.
+def is_scaled_part(part: DayTotal, known: Days, day: date, direction: int) -> bool:
+    """Return whether a part of a day fails the checks of a whole day for a wrong factor.
 
     Args:
         known: the same hours of the reference days.
@@ -131,9 +131,7 @@ def find_part_factor(part: DayTotal, known: Days, day: date, direction: int) -> 
         is_scaled = _is_scaled_day(part, norm)
     else:
         is_scaled = norm.solar_days >= REFERENCE_DAYS_MIN and part.peak_w > _compute_limit_w(norm)
-    if is_scaled or _has_scaled_resolution(part, norm):
-        return part.energy_wh / norm.energy_wh
-    return None
+    return is_scaled or _has_scaled_resolution(part, norm)
 
 
 def _is_weak_in_summer(factors: Mapping[date, float]) -> bool:
