@@ -18,7 +18,13 @@ from gridpact.energy.metering.file_format import holds_power, unit_by_size
 from gridpact.energy.metering.irregular import resample
 from gridpact.energy.metering.numbers import NumberReader
 from gridpact.energy.metering.omitted_intervals import GAP_MINUTES_MAX, add_zeros, divide_rises
-from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, find_dropouts, register_in
+from gridpact.energy.metering.plausibility import (
+    HIGHEST_W,
+    RISING_W,
+    find_dropouts,
+    may_be_morning,
+    register_in,
+)
 from gridpact.energy.metering.register_ends import describe_rise
 from gridpact.energy.metering.slots import Intervals
 from gridpact.energy.metering.types import Flag, RegisterEnds
@@ -347,7 +353,7 @@ class ChannelReader:
         """
         wh = amounts[valid].astype(np.float64) * float(factor)
         reset = register_in(wh)
-        if reset is None:
+        if reset is None or (not reset and may_be_morning(wh, self._interval_s)):
             return None
         counted_wh = float(np.diff(wh).clip(0).sum())
         if counted_wh * SECONDS_PER_HOUR / ((len(wh) - 1) * self._interval_s) < RISING_W:

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
+from gridpact.core.units import SECONDS_PER_HOUR
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -21,6 +23,8 @@ RISING_ROWS = 24
 """Minimum number of readings needed to classify a series that never falls as a register."""
 RISING_W = 20
 """Minimum mean power, in W, that a rising series must imply to be classified as a register."""
+MORNING_S_MAX = 16 * SECONDS_PER_HOUR
+"""Time from midnight by which even a roof that faces west has passed its peak."""
 LEAST_WH_A_DAY = 100
 """Daily energy that at least one member must reach, or the unit is probably wrong. A refrigerator
 alone uses more."""
@@ -99,6 +103,17 @@ def find_dropouts(readings: NDArray[Any]) -> NDArray[np.bool_]:
     ):
         dropouts[: int((steps > 0).argmax()) + 1] = True
     return dropouts
+
+
+def may_be_morning(numbers: FloatArray, interval_s: int) -> bool:
+    """Test whether rising readings can be a solar plant's intervals on a clear morning.
+
+    These rise from little, at an uneven pace, and end before the sun sinks. So does a counter that
+    starts from zero every day, which only its column's name or its format tells apart.
+    """
+    if len(numbers) * interval_s > MORNING_S_MAX or not 0 <= 2 * numbers[0] < numbers[-1]:
+        return False
+    return len(np.unique(np.diff(numbers).round(6))) > DISTINCT_STEPS_MIN
 
 
 def register_in(numbers: FloatArray) -> int | None:

@@ -1,6 +1,8 @@
 """A doubt about readings that decides money stops an import, and holds its file in the inbox."""
 
 from datetime import timedelta
+from itertools import accumulate
+from math import pi, sin
 
 import pytest
 from tests.support.community_folder import ADA, BEN, FIRST, KEY, SUN, TABLE, join, new_office
@@ -151,6 +153,54 @@ def test_an_evening_in_which_a_car_charges_is_no_factor(week, tmp_path):
     Community(week).apply(ImportReadings([cut(path, 72, 96)]))
     Community(week).apply(ImportReadings([cut(path, 0, 72)]))
     assert energy_of(Office.open(week), "m1", FIRST + timedelta(7))
+
+
+@pytest.mark.parametrize(
+    ("first", "wh"),
+    [
+        pytest.param(88, [10 * wh for wh in LOAD], id="last digits"),
+        pytest.param(
+            64, [LOAD[slot] * (slot // 4 - 13) * 2 + slot for slot in range(96)], id="uneven"
+        ),
+    ],
+)
+def test_a_factor_in_a_few_hours_shows_what_a_car_cannot(week, tmp_path, first, wh):
+    path = cut(write(tmp_path, {ADA: [max(value, 0) for value in wh]}, [7]), first, 96)
+    apply_after_stop(week, ImportReadings([path]), "constant_factor")
+
+
+def test_a_few_high_hours_are_a_factor_if_most_meters_have_them(tmp_path):
+    folder = copy_office(new_office, tmp_path, f"{TABLE}Ben Huber;{BEN};Verbrauch;\n").folder
+    usual = {ADA: LOAD, BEN: LOAD[::-1]}
+    Community(folder).apply(ImportReadings([write(tmp_path, usual | {SUN: SOLAR}, range(7))]))
+    high = {point: [round(10.1 * value) for value in wh] for point, wh in usual.items()}
+    one = cut(write(tmp_path, usual | {ADA: high[ADA]}, [7]), 0, 24)
+    Community(folder).apply(ImportReadings([one]))
+    both = cut(write(tmp_path, high, [8]), 0, 24)
+    apply_after_stop(folder, ImportReadings([both]), "constant_factor")
+
+
+MORNING = [round(900 * sin(pi * max(slot - 20, 0) / 60)) for slot in range(48)]
+
+
+@pytest.mark.parametrize("others", [{}, {ADA: LOAD[:48]}])
+def test_a_clear_morning_is_no_register(week, tmp_path, others):
+    path = write(tmp_path, others | {SUN: MORNING}, [7])
+    # The format of the first week has both columns. Any other could have a daily counter.
+    if not others:
+        with pytest.raises(AmbiguousFormatError):
+            Community(week).apply(ImportReadings([path]))
+    settings = {} if others else {"values": "interval"}
+    Community(week).apply(ImportReadings([path], settings=settings))
+    Community(week).apply(ImportReadings([cut(write(tmp_path, GROSS, [7]), 48, 96)]))
+    assert (
+        energy_of(Office.open(week), "m2", FIRST + timedelta(7)).points[0].given_wh[:48] == MORNING
+    )
+
+
+def test_a_mornings_counter_in_a_format_of_intervals_is_a_question(week, tmp_path):
+    path = write(tmp_path, {ADA: LOAD[:48], SUN: list(accumulate(MORNING))}, [7])
+    apply_after_stop(week, ImportReadings([path]), "constant_factor")
 
 
 def test_a_thousandfold_meter_is_rejected_in_its_first_import(tmp_path):

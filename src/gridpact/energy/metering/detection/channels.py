@@ -12,7 +12,7 @@ from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.layout import combine_codes
 from gridpact.energy.metering.numbers import BLOCK_CELLS
-from gridpact.energy.metering.plausibility import find_dropouts, register_in
+from gridpact.energy.metering.plausibility import find_dropouts, may_be_morning, register_in
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.rows import concatenate
 from gridpact.energy.tables import fixed_point
@@ -64,6 +64,8 @@ class Channel:
     is_solar_below_zero: bool
     may_be_solar: bool
     """Whether the curve has so little energy at night that it might be PV generation."""
+    may_be_morning: bool
+    """Whether values that rise like a register might be a solar plant's intervals until noon."""
     # The remaining fields are the decisions, which `roles` and `units` make.
     owner: str = ""
     role: Role | None = None
@@ -156,6 +158,8 @@ def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]
                     is_solar=is_solar(row_hours, energies),
                     is_solar_below_zero=is_solar(row_hours, -values.clip(max=0)),
                     may_be_solar=is_solar(row_hours, energies, NIGHT_SHARE_DOUBTFUL),
+                    may_be_morning=may_be_morning(values, axis.interval_s)
+                    and not energies[np.isin(row_hours, NIGHT_HOURS)].any(),
                 )
             )
     return channels

@@ -111,6 +111,19 @@ def resolve_registers(
     for group in by_owner(used).values():
         for register in (c for c in group if c.is_register and not c.is_chosen):
             _discard_register_beside_energy(register, group, interval_s)
+    rising = [channel for channel in in_use(channels) if channel.trend == "register"]
+    is_open = all(c.may_be_morning and c.text not in words.REGISTER for c in rising)
+    if rising and is_open and "values" not in settings:
+        raise UndecidedError(
+            Message(
+                "{columns} rises like a register, but also like solar power on a clear morning",
+                columns=list_names(rising),
+            ),
+            {
+                Message("the energy of each interval"): {"values": "interval"},
+                Message("a register"): {"values": "total"},
+            },
+        )
 
 
 def _discard_running_totals(channels: Sequence[Channel]) -> None:
