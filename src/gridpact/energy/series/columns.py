@@ -193,8 +193,8 @@ def _clean(column: pl.Series) -> list[str]:
 
 def _parse_json(name: str, data: bytes) -> object:
     """Parse JSON unless it has too many values, and stop as soon as it has too many keys."""
-    values = sum(map(data.count, b",[{"))
-    limits.check_limit(name, values, limits.JSON_VALUES_MAX, "commas and brackets")
+    values = sum(map(data.count, (b",", b"[", b"{", b'":')))
+    limits.check_limit(name, values, limits.JSON_VALUES_MAX, "commas, brackets and keys")
     text = decode_text(data, name)
     keys: set[str] = set()
 

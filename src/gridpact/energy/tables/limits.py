@@ -5,6 +5,9 @@ from __future__ import annotations
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain
 
+TOO_LARGE = "too_large"
+"""The code of a problem that only a smaller file solves."""
+
 BYTES_MAX = 1_000_000_000
 UNPACKED_BYTES_MAX = 2_000_000_000
 """Size of a workbook or Parquet file after decompression."""
@@ -15,7 +18,7 @@ CELLS_MAX = 250_000_000
 WORKBOOK_CELLS_MAX = 25_000_000
 """Rows times columns up to the last filled cell, added over all sheets."""
 JSON_VALUES_MAX = 1_000_000
-"""Commas and opening brackets of a JSON series, which bound the objects that parsing creates."""
+"""Commas, opening brackets and keys of a JSON series, which bound the objects that parsing creates."""
 JSON_CELLS_MAX = 25_000_000
 """Records times their distinct keys in a JSON series."""
 MEMORY_BYTES_MAX = 3 * 2**30
@@ -35,7 +38,7 @@ def check_limit(name: str, count: int, limit: int, unit: str) -> None:
             "bytes": Message("bytes"),
             "bytes after unpacking": Message("bytes after unpacking"),
             "files": Message("files"),
-            "commas and brackets": Message("commas and brackets"),
+            "commas, brackets and keys": Message("commas, brackets and keys"),
             "rows": Message("rows"),
             "columns": Message("columns"),
             "cells": Message("cells"),
@@ -47,7 +50,7 @@ def check_limit(name: str, count: int, limit: int, unit: str) -> None:
             unit=units[unit],
             limit=Plain(limit),
         )
-        raise InputError([Problem(name, message)])
+        raise InputError([Problem(name, message, TOO_LARGE)])
 
 
 def check_shape(name: str, rows: int, columns: int) -> None:
