@@ -124,10 +124,11 @@ def apply_answers(office: Office, findings: Iterable[Finding]) -> Iterator[Findi
             yield finding
 
 
-def ask_before_change(office: Office, findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Turn the unanswered lasting warnings into questions, for the action that causes them."""
+def ask_about_retail_vat(office: Office, findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Turn the unanswered warning about a retail price into a question, before it comes true."""
     for finding in apply_answers(office, findings):
-        yield finding if finding.level is Level.NOTE else replace(finding, level=Level.CONFIRM)
+        question = Finding("retail_without_vat", Level.CONFIRM, finding.message)
+        yield finding if finding.level is Level.NOTE else question
 
 
 def _ask_about_lasting_warnings(office: Office) -> Iterator[Question]:

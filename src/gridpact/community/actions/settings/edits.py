@@ -27,7 +27,7 @@ from gridpact.community.payments.ledger_balances import begin_tracking
 from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.trading.own_price_checks import check_lost_prices, check_self_signed_prices
 from gridpact.community.views.billing.price_change_questions import ask_about_price_changes
-from gridpact.community.views.questions import ask_before_change, select_open
+from gridpact.community.views.questions import ask_about_retail_vat, select_open
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -59,7 +59,7 @@ class SaveSettings(Action[list[str], int]):
             )
             findings.append(Finding("earlier_periods_offered", Level.CONFIRM, text))
         if not get_mode(office).check_prices():  # The market's prices have all taxes so far.
-            findings += ask_before_change(office, get_mode(changed).check_prices())
+            findings += ask_about_retail_vat(office, get_mode(changed).check_prices())
         texts = read_settings_text(office.folder).text, self.settings.text
         old, new = (_flatten(msgspec.toml.decode(text)) for text in texts)
         return Plan([key for key in old | new if old.get(key) != new.get(key)], findings)

@@ -18,7 +18,7 @@ from gridpact.community.trading.own_prices import sign_records
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.terms import check_new_terms, format_terms, warn_of_low_prices
 from gridpact.community.trading.terms_update import revise_terms
-from gridpact.community.views.questions import apply_answers, ask_before_change
+from gridpact.community.views.questions import apply_answers, ask_about_retail_vat
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.governance.types import list_proposals
@@ -69,7 +69,9 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
         if self.values.keys() & {"retail", "network_fee"}:
             day, retail = date.fromisoformat(first.first_day), first.retail_micro_per_kwh
             # A supplier's bill shows the price with VAT, and cleared prices cannot be corrected.
-            report = apply_answers if retail == replaced.retail_micro_per_kwh else ask_before_change
+            report = (
+                apply_answers if retail == replaced.retail_micro_per_kwh else ask_about_retail_vat
+            )
             findings += report(office, check_retail_vat(office.settings, day, retail))
         if not do_prices_bind(replaced):
             findings += list_binding_prices(office, first)
