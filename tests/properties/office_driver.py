@@ -458,7 +458,9 @@ class Sequence:
         if self.uses_forms and self.rng.random() < 0.5:
             self.import_and_undo(self.write_file("b.xml", model.write_camt(entries, itemised=True)))
         self.run(
-            lambda office: bookings.book(office, [path], self.key, self.today), BookPayments([path])
+            lambda office: bookings.book(office, [path], self.key, self.today),
+            BookPayments([path]),
+            accept=["cash_repeated"],  # A member may pay in cash while its transfer is under way.
         )
         self.counts["repeated entries"] += sum(entry.day <= self.read_until for entry in entries)
         self.read_until = self.today

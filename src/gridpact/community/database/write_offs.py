@@ -131,7 +131,8 @@ def select_write_off_vat(db: Connection) -> list[WriteOffVat]:
     )
     postings = []
     for day, voucher, number, rate, net_cents, vat_cents, count in rows:
-        total = VatTotal(Vat("S", rate), net_cents, vat_cents).multiply(1 if count > 0 else -1)
+        vat = Vat("S" if rate else "AE", rate)  # No other supply without a rate is stored.
+        total = VatTotal(vat, net_cents, vat_cents).multiply(1 if count > 0 else -1)
         # Equal postings stay apart, because DATEV could round the VAT of their sum differently.
         postings += [WriteOffVat(date.fromisoformat(day), voucher, number, total)] * abs(count)
     return postings

@@ -21,12 +21,14 @@ if TYPE_CHECKING:
 
 REMAINDER_MAX_CENTS = 100
 """The largest write-off that counts as a remainder, and not as a bad debt."""
+_REVERSE_CHARGE = -1
+"""Stands for the rate of a purchase whose VAT the community owes, and which states none."""
 
 
 def split_write_offs(
     documents: Sequence[Document], written_off: Mapping[str, int], balance_cents: int
 ) -> Iterator[tuple[Document, VatTotal]]:
-    """Yield the amounts by which write-offs reduce each document's supply, at rates above zero.
+    """Yield the amounts by which write-offs reduce each document's supply, if it is taxed.
 
     Args:
         documents: all documents between a member and the community, in order of issue.
@@ -154,7 +156,9 @@ def _sum_gross(document: Document) -> Counter[int]:
     """Return a document's cents with VAT, by the rate in thousandths."""
     cents = Counter[int]()
     for total in document.vat_totals:
-        cents[total.vat.rate_permille] += total.net_cents + total.vat_cents
+        is_owed = total.vat.category == "AE" and document.kind == "self_billed"
+        rate = _REVERSE_CHARGE if is_owed else total.vat.rate_permille
+        cents[rate] += total.net_cents + total.vat_cents
     return cents
 
 
@@ -168,7 +172,10 @@ def _split_by_rate(
         running_cents += cents
         part_cents = _round(running_cents * lost_cents, total_cents) - assigned_cents
         assigned_cents += part_cents
-        if vat_cents := _round(part_cents * rate, 1000 + rate):
+        if rate == _REVERSE_CHARGE:
+            if part_cents:
+                yield document, VatTotal(Vat("AE"), part_cents, 0)
+        elif vat_cents := _round(part_cents * rate, 1000 + rate):
             yield document, VatTotal(Vat("S", rate), part_cents - vat_cents, vat_cents)
 
 

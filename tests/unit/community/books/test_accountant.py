@@ -30,7 +30,7 @@ from gridpact.community.views.books.accountant.export import export_bookings
 from gridpact.community.views.books.accountant.table import POSTED_ACCOUNTS, read_chart
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import RESULT_ACCOUNTS
-from gridpact.community.views.books.reverse_charge import derive_postings
+from gridpact.community.views.books.reverse_charge import derive_postings, list_reverse_charges
 from gridpact.community.views.books.statements import compute_account_statements
 from gridpact.core.errors import InputError
 
@@ -84,7 +84,7 @@ def replace_lines(records, number, nets, vat):
         for account, cents in [*amounts, (tax, document.total_cents - document.net_cents)]
         for pair in [(Account.MEMBERS, account) if is_sale else (account, Account.MEMBERS)]
     ]
-    journal += derive_postings(records.settings, [document])
+    journal += derive_postings(list_reverse_charges(records.settings, [document], ()))
     return replace(records, journal=journal, documents={number: item._replace(document=document)})
 
 

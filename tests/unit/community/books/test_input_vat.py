@@ -127,13 +127,14 @@ def test_a_cancellation_and_a_correction_follow_their_days(start, status, produc
     assert check_year(books, 2026) == LOST_CENTS[status]
 
 
+@producers
 @pytest.mark.parametrize("status", [STARTS, ENDS])
 @pytest.mark.parametrize("parts", [1, 2])
-def test_a_write_off_lowers_both_parts_in_proportion(start, status, parts):
-    books = start(status, "standard")
+def test_a_write_off_lowers_both_parts_in_proportion(start, status, parts, producer):
+    books = start(status, producer)
     reference = find_credit_note(books).reference
     if parts == 2:
-        books.apply(RecordCashPayment(reference, 595, FEBRUARY))
+        books.apply(RecordCashPayment(reference, 595 if producer == "standard" else 500, FEBRUARY))
     books.apply(WriteOff([reference]), accept=["large_write_off"])
     assert check_year(books, 2027) == -LOST_CENTS[status] // parts
     books.apply(UndoBookings([read_records(books.office).reductions[0].voucher]))

@@ -21,7 +21,7 @@ from gridpact.community.payments.balances import read_owners, read_settlements
 from gridpact.community.payments.other_items import list_balances
 from gridpact.community.settings import get_status_on
 from gridpact.community.views.backups.unrecorded import list_incomplete, list_unrecorded
-from gridpact.community.views.books.reverse_charge import derive_postings
+from gridpact.community.views.books.reverse_charge import derive_postings, list_reverse_charges
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -137,7 +137,8 @@ def read_records(office: Office) -> Records:
     parties |= {parse_issuer(d.number): d.seller for _, _, d in issued if d.organiser}
     parties |= {member: document.member for _, member, document in issued}
     parties |= {person.id: person.member.party for person in people if not person.is_forgotten}
-    if derived := list(derive_postings(office.settings, (item.document for item in issued))):
+    charges = list_reverse_charges(office.settings, (item.document for item in issued), reductions)
+    if derived := list(derive_postings(charges)):
         journal = sorted([*journal, *derived], key=lambda row: row.day)
     return Records(
         office.settings,

@@ -115,13 +115,13 @@ def compute_result(records: Records, year: int) -> YearResult:
     if lost_cents := lost[year]:
         rows.append(ResultRow(Account.INPUT_VAT, "", -lost_cents))
     vat = _sum_vat(_list_vat(records, year))
+    documents = [item.document for item in records.own_documents]
     reverse_charge = _sum_vat(
-        _build_row(document, total)
-        for _, _, document in records.documents_of_year(year)
-        for total in list_reverse_charges(records.settings, document)
+        _build_row(charge.document, charge.total)
+        for charge in list_reverse_charges(records.settings, documents, records.reductions)
+        if charge.day.year == year
     )
     payable_cents = sum(row.vat_cents * (1 if row.side == "sales" else -1) for row in vat)
-    documents = [item.document for item in records.own_documents]
     return YearResult(
         year=year,
         rows=rows,

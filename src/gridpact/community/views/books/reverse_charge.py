@@ -5,8 +5,10 @@ A credit note states none, so it is neither on the document nor in the stored jo
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from datetime import date
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.journal import Account, JournalRow
 from gridpact.community.invoicing.types import VatTotal
@@ -17,6 +19,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.invoicing.types import Document
     from gridpact.community.settings import Settings
+    from gridpact.community.views.books.records import Reduction
 
 REVERSE_CHARGE_TEXT = "reverse charge"
 """The text of the journal's rows for this VAT."""
@@ -48,22 +51,43 @@ def add_owed_vat(settings: Settings, document: Document, total: VatTotal) -> Vat
     return VatTotal(vat, total.net_cents, compute_owed_vat(total.net_cents, vat.rate_permille))
 
 
-def list_reverse_charges(settings: Settings, document: Document) -> list[VatTotal]:
-    """Return a document's purchases under reverse charge; they are negative on a cancellation."""
-    return [
-        add_owed_vat(settings, document, total).multiply(-1 if document.cancels else 1)
-        for total in (document.vat_totals if document.kind == "self_billed" else ())
-        if total.vat.category == "AE"
+class ReverseCharge(NamedTuple):
+    """A voucher's change of the purchases under reverse charge, with the VAT that is owed."""
+
+    day: date
+    voucher: str
+    document: Document
+    total: VatTotal
+
+
+def list_reverse_charges(
+    settings: Settings, documents: Iterable[Document], reductions: Iterable[Reduction]
+) -> Iterator[ReverseCharge]:
+    """Yield the purchases under reverse charge; cancellations and write-offs are negative."""
+    notes = {item.number: item for item in documents if item.kind == "self_billed"}
+    changes = [
+        (note.issued, note.number, note, total, -1 if note.cancels else 1)
+        for note in notes.values()
+        for total in note.vat_totals
     ]
+    for day, voucher, number, total in reductions:
+        if number in notes:
+            changes.append((day, voucher, notes[number], total, -1))
+    for day, voucher, note, total, sign in changes:
+        if total.vat.category == "AE":
+            owed = add_owed_vat(settings, note, total).multiply(sign)
+            yield ReverseCharge(day, voucher, note, owed)
 
 
-def derive_postings(settings: Settings, documents: Iterable[Document]) -> Iterator[JournalRow]:
+def derive_postings(charges: Iterable[ReverseCharge]) -> Iterator[JournalRow]:
     """Yield the rows that post the owed VAT as output VAT and as input VAT."""
-    for document in documents:
-        if cents := sum(total.vat_cents for total in list_reverse_charges(settings, document)):
+    amounts = Counter[tuple[date, str]]()
+    for charge in charges:
+        amounts[charge.day, charge.voucher] += charge.total.vat_cents
+    for (day, voucher), cents in amounts.items():
+        if cents:
             accounts = Account.INPUT_VAT, Account.OUTPUT_VAT
             debit, credit = accounts if cents > 0 else reversed(accounts)
-            day, voucher = document.issued, document.number
             yield JournalRow(
                 0, day, debit, credit, abs(cents), voucher, "", "", REVERSE_CHARGE_TEXT
             )

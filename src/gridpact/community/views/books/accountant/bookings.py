@@ -91,7 +91,8 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
     write_offs = defaultdict(list)
     for day, voucher, number, total in records.reductions:
         period, _, supply = records.documents[number]
-        amount = build_amount(supply, total, may_deduct=deductions.is_allowed(period, day))
+        with_rate = add_owed_vat(records.settings, supply, total)
+        amount = build_amount(supply, with_rate, may_deduct=deductions.is_allowed(period, day))
         pair = Pair(Account.WRITE_OFFS, Account.MEMBERS, supply.reference)
         write_offs[day, voucher].append((pair, amount.times(supply.sign)))
     # Later documents and changes of name must not change the file of a finished period.
@@ -209,6 +210,7 @@ def _take_write_off(
     """
     for vat_account in VAT_ACCOUNTS:
         pairs.pop(Pair(Account.WRITE_OFFS, vat_account), None)
+    pairs.pop(Pair(Account.OUTPUT_VAT, Account.INPUT_VAT), None)  # as in `_take_document`
     # The open item that is cleared may be another document than the one that had the VAT.
     pair = next((pair for pair in pairs if pair.counter is Account.MEMBERS), parts[0][0])
     for _, amount in parts:
