@@ -3,25 +3,19 @@
 from __future__ import annotations
 
 import inspect
-import json
 import reprlib
 import warnings
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable
 from functools import partial
-from numbers import Real
 from typing import TYPE_CHECKING, Any
 
 from gridpact.apps.api.bilateral import clear_contracts
 from gridpact.apps.api.frame_files import locate_table, use_python_names
-from gridpact.apps.api.microgrids import clear_microgrids
-from gridpact.apps.api.runs import choose_scenario
+from gridpact.apps.api.microgrids import clear_window
 from gridpact.apps.api.units import convert_units
-from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.registry import order_books
 from gridpact.core.scratch import scratch_folder
-from gridpact.markets.microgrid.io.window_results import tabulate_members, tabulate_periods
-from gridpact.markets.microgrid.simulated.days import first_window
 from gridpact.markets.order_book.file_clearing import (
     clear_order_file,
     list_prices,
@@ -34,9 +28,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     import polars as pl
-
-_WINDOW_KEYS = frozenset({"microgrids", "step_h"})
-"""Keys that tell the content of a window file from that of a scenario."""
 
 
 def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
@@ -94,7 +85,7 @@ def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
     functions: dict[str, Callable[..., dict[str, pl.DataFrame]]] = {
         name: partial(_clear_orders, name) for name in order_books()
     }
-    functions |= {"bilateral": clear_contracts, "microgrid": _clear_window}
+    functions |= {"bilateral": clear_contracts, "microgrid": clear_window}
     if market not in list(functions):  # The value may have no hash.
         message = f"{reprlib.repr(market)} is not one of: {', '.join(functions)}"
         raise InputError([Problem("market", message)])
@@ -138,48 +129,3 @@ def _clear_orders(
     if doubt := explain_cents(file, list_prices(cleared)):
         warnings.warn(doubt, SettingWarning, stacklevel=3)
     return {"trades": tabulate_trades(cleared), "slots": tabulate_slots(cleared)}
-
-
-def _clear_window(
-    data: Any, folder: Path, *, weights: Sequence[float] | None = None
-) -> dict[str, pl.DataFrame]:
-    problems = []
-    if weights is not None and not _is_number_list(weights):
-        message = f"{reprlib.repr(weights)} is not a list of numbers; give one for each microgrid"
-        problems.append(Problem("weights", message))
-    try:
-        if hasattr(data, "columns"):
-            message = (
-                "is a data frame, but microgrids also have devices and prices; pass a dictionary "
-                "with the keys of a window file, as in `gridpact manual aeps22`"
-            )
-            raise InputError([Problem("data", message)])
-        check_types(data=(data, PATH | Mapping))
-        if isinstance(data, Mapping) and not _WINDOW_KEYS.isdisjoint(data):
-            content = json.dumps(data, skipkeys=True, default=_convert_for_json)
-            data = folder / "window"
-            data.write_text(content, encoding="utf-8")
-        scenario = choose_scenario(data, days=None, seed=None, market="microgrid")
-        terms, bids = first_window(scenario)
-    except InputError as error:
-        raise InputError([*problems, *error.problems]) from None
-    if problems:
-        raise InputError(problems)
-    ids = [member.participant_id for member in scenario.members]
-    cleared = clear_microgrids(terms, bids, None if weights is None else list(weights))
-    return {"members": tabulate_members(ids, cleared), "periods": tabulate_periods(ids, cleared)}
-
-
-def _is_number_list(value: Any) -> bool:
-    """Return whether a value is a list, tuple, array or series of numbers."""
-    is_ordered = isinstance(value, list | tuple) or len(getattr(value, "shape", ())) == 1
-    return is_ordered and all(isinstance(item, Real) for item in value)
-
-
-def _convert_for_json(value: Any) -> Any:
-    """Convert arrays, series and NumPy's numbers; the reader reports any other value as text."""
-    if isinstance(value, Mapping):
-        return dict(value)
-    if hasattr(value, "tolist"):
-        return value.tolist()
-    return value.to_list() if hasattr(value, "to_list") else str(value)
