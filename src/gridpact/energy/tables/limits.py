@@ -5,9 +5,6 @@ from __future__ import annotations
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain
 
-TOO_LARGE = "too_large"
-"""The code of a problem that only a smaller file solves."""
-
 BYTES_MAX = 1_000_000_000
 UNPACKED_BYTES_MAX = 2_000_000_000
 """Size of a workbook or Parquet file after decompression."""
@@ -18,7 +15,7 @@ CELLS_MAX = 250_000_000
 WORKBOOK_CELLS_MAX = 25_000_000
 """Rows times columns up to the last filled cell, added over all sheets."""
 JSON_VALUES_MAX = 1_000_000
-"""Commas, opening brackets and keys of a JSON series, which bound the objects that parsing creates."""
+"""Commas, opening brackets and keys of a JSON series; they bound the work of parsing it."""
 JSON_CELLS_MAX = 25_000_000
 """Records times their distinct keys in a JSON series."""
 MEMORY_BYTES_MAX = 3 * 2**30
@@ -29,6 +26,12 @@ MEMORY_PER_BYTE = 20
 LINE_BYTES_MAX = 4_000_000
 ARCHIVE_FILES_MAX = 50_000
 """Files in a ZIP archive, which may be a workbook."""
+
+
+class SizeProblem(Problem):
+    """A problem that only a smaller file solves."""
+
+    __slots__ = ()
 
 
 def check_limit(name: str, count: int, limit: int, unit: str) -> None:
@@ -50,7 +53,7 @@ def check_limit(name: str, count: int, limit: int, unit: str) -> None:
             unit=units[unit],
             limit=Plain(limit),
         )
-        raise InputError([Problem(name, message, TOO_LARGE)])
+        raise InputError([SizeProblem(name, message)])
 
 
 def check_shape(name: str, rows: int, columns: int) -> None:

@@ -33,7 +33,7 @@ from gridpact.energy.metering.messages.files import is_message_file
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.settings import DELIMITERS, POLICY_KEYS
 from gridpact.energy.metering.types import ReadOptions
-from gridpact.energy.tables.limits import TOO_LARGE
+from gridpact.energy.tables.limits import SizeProblem
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -61,7 +61,7 @@ def write_drafts(
     places = {problem.where for problem in error.problems}
     if any(place.startswith("--set") for place in places):
         return ()  # The options must be right before a draft can include them.
-    if all(problem.code == TOO_LARGE for problem in error.problems):
+    if all(isinstance(problem, SizeProblem) for problem in error.problems):
         return ()  # No profile helps, and drafting would read the files again.
     settings = dict(options.settings)
     options = split_settings(options)
