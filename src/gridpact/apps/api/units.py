@@ -11,6 +11,8 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.data_frames import convert_frame
 from gridpact.simulation.reports.export.column_units import find_conversion
 
+_STATISTICS = ("mean", "low", "high")
+
 
 def convert_units(table: Any) -> pl.DataFrame:
     """Return a table in kWh, kW, kg and currency, as a new polars data frame.
@@ -18,6 +20,8 @@ def convert_units(table: Any) -> pl.DataFrame:
     Each numeric column is renamed and divided according to the first suffix that matches. The
     results are floats, so use the original table for exact sums. Other columns stay as they are,
     and so do rates such as `cost_per_wh`. Converting a result again changes nothing.
+    In a sweep's summaries, the column `metric` has the suffixes, so `mean`, `low` and `high` are
+    converted row by row.
 
     | Suffix | Becomes | Divisor |
     |---|---|---|
@@ -43,8 +47,8 @@ def convert_units(table: Any) -> pl.DataFrame:
     Raises:
         InputError: `table` is not a data frame, or two columns would get the same name.
     """
-    frame = table if isinstance(table, pl.DataFrame) else _convert_pandas(table)
-    columns = [_convert_column(column) for column in frame]
+    frame = table if isinstance(table, pl.DataFrame) else convert_frame(table, "table")
+    columns = [_convert_column(column) for column in _convert_metrics(frame)]
     old_names = defaultdict(list)
     for old_name, column in zip(frame.columns, columns, strict=True):
         old_names[column.name].append(old_name)
@@ -62,11 +66,19 @@ def convert_units(table: Any) -> pl.DataFrame:
     return pl.DataFrame(columns)
 
 
-def _convert_pandas(table: Any) -> pl.DataFrame:
-    """Convert a pandas frame, and keep a named index, in which `groupby` puts its keys."""
-    if hasattr(table, "reset_index") and hasattr(table, "columns") and any(table.index.names):
-        table = table.reset_index(allow_duplicates=True)
-    return convert_frame(table, "table")
+def _convert_metrics(frame: pl.DataFrame) -> pl.DataFrame:
+    """Convert the rows of a sweep's summary, each by the unit of its `metric`."""
+    values = [name for name in _STATISTICS if frame.schema.get(name, pl.Null()).is_numeric()]
+    if frame.schema.get("metric") != pl.String or not values:
+        return frame
+    names = {}
+    divisors = {}
+    for metric in frame["metric"].drop_nulls().unique():
+        if conversion := find_conversion(metric):
+            names[metric] = conversion.rename(metric)
+            divisors[metric] = conversion.divisor
+    divisor = pl.Series([divisors.get(metric, 1) for metric in frame["metric"]], dtype=pl.Float64)
+    return frame.with_columns(pl.col("metric").replace(names), pl.col(values) / divisor)
 
 
 def _convert_column(column: pl.Series) -> pl.Series:

@@ -100,16 +100,27 @@ class RowReader:
     ) -> int:
         """Parse an integer in internal units; on an error, record it and return `low`."""
         column, factor = self.columns[quantity]
-        value, rest = whole_number(text) if factor == 1 else None, 0
-        if value is None and (number := parse_number(text.replace(",", "."), ".")) is not None:
-            nearest = (number * factor + ONE // 2) // ONE
-            rest = abs(number * factor - nearest * ONE)
-            # An exact integer that `whole_number` rejects is ambiguous, such as 1.000.
-            value = nearest if factor > 1 or rest else None
-        if value is not None and rest < _FLOAT_ERROR and low <= value <= high:
+        value, is_exact = parse_scaled(text, factor)
+        if value is not None and is_exact and low <= value <= high:
             return value
-        span = f"{low / factor:g} to {high / factor:g}" if factor > 1 else f"{low} to {high}"
-        if factor > 1 and rest >= _FLOAT_ERROR:
-            remedy = f"round it to {len(str(factor)) - 1} decimals"
-        self.note(line, f"{column} {shown(text)} is not allowed; allowed: {span}; {remedy}")
+        self.note(line, f"{column} {shown(text)} {explain_number(text, factor, low, high, remedy)}")
         return low
+
+
+def parse_scaled(text: str, factor: int) -> tuple[int | None, bool]:
+    """Return the integer nearest to a text's number times `factor`, and whether it is exact."""
+    value = whole_number(text) if factor == 1 else None
+    if value is not None or (number := parse_number(text.replace(",", "."), ".")) is None:
+        return value, True
+    nearest = (number * factor + ONE // 2) // ONE
+    rest = abs(number * factor - nearest * ONE)
+    # An exact integer that `whole_number` rejects is ambiguous, such as 1.000.
+    return nearest if factor > 1 or rest else None, rest < _FLOAT_ERROR
+
+
+def explain_number(text: str, factor: int, low: int, high: int, remedy: str) -> str:
+    """Return the message for a cell that is not an integer from `low` to `high` once scaled."""
+    span = f"{low / factor:g} to {high / factor:g}" if factor > 1 else f"{low} to {high}"
+    if factor > 1 and not parse_scaled(text, factor)[1]:
+        remedy = f"round it to {len(str(factor)) - 1} decimals"
+    return f"is not allowed; allowed: {span}; {remedy}"

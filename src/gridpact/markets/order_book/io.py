@@ -40,8 +40,8 @@ if TYPE_CHECKING:
 
 NAMES = ("order_id", "participant", "slot", "side")
 ENERGY = {"energy_wh": 1, "energy_kwh": WH_PER_KWH}
-PRICE = {"price_micro_per_kwh": 1, "price": MICRO_PER_CURRENCY}
-LIMIT = {"limit_micro_per_kwh": 1, "limit": MICRO_PER_CURRENCY}
+PRICE = {"price_micro_per_kwh": 1, "price": MICRO_PER_CURRENCY, "price_per_kwh": MICRO_PER_CURRENCY}
+LIMIT = {"limit_micro_per_kwh": 1, "limit": MICRO_PER_CURRENCY, "limit_per_kwh": MICRO_PER_CURRENCY}
 OPTIONAL = {"limit": LIMIT, "submitted": {"submitted_ms": 1}}
 """Optional columns; the limit defaults to the order's price, and the time to 0."""
 SIDES = {"bid": Side.BID, "offer": Side.OFFER}

@@ -285,7 +285,7 @@ def test_header_problems(tmp_path: Path) -> None:
         "orders.csv: has no column 'side'",
         "orders.csv: has the column 'order_id' twice",
         "orders.csv: has the column 'energy_wh' twice",
-        "orders.csv: has no column 'price_micro_per_kwh' or 'price'",
+        "orders.csv: has no column 'price_micro_per_kwh' or 'price' or 'price_per_kwh'",
     ]
     assert "did you mean 'sides'?" in told[1]
 
