@@ -32,6 +32,7 @@ from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.fields import format_member
@@ -139,7 +140,9 @@ def measure_copy(built: Path, last_day: date, readings: bytes) -> None:
         mail.answers_left = sys.maxsize  # Otherwise it hangs up once, after 1,000 messages.
         prepare(folder, day_file, today, mail.server_address[1])
         code, target = new_code(folder / KEY, None), server.make_target()
-        twin = shutil.copytree(folder, Path(temporary, "twin"))
+        twin = shutil.copytree(
+            folder, Path(temporary, "twin"), ignore=shutil.ignore_patterns(ORIGIN)
+        )
 
         session = open_session(folder, today)
         with print_bytes("first copy", server), print_times("first copy"):

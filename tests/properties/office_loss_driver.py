@@ -38,6 +38,7 @@ from gridpact.community.actions.payments import bookings, reminder_letters
 from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.actions.readings.imports.importer import import_of
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.community.backups.restore import is_restored
 from gridpact.community.backups.targets import local_state, store
 from gridpact.community.backups.targets.folder import FolderStorage
@@ -145,7 +146,7 @@ class Loss:
             raise Interrupted
         if kind == "head":
             shutil.rmtree(self.twin, ignore_errors=True)
-            shutil.copytree(self.folder, self.twin, ignore=lambda *_: [local_state.FOLDER])
+            shutil.copytree(self.folder, self.twin, ignore=lambda *_: [local_state.FOLDER, ORIGIN])
         write(storage, path, data)
         if self.fault == f"after a {kind}":
             raise Interrupted

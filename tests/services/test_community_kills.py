@@ -35,6 +35,7 @@ from tests.support.community_folder import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.community.billing.issue_log import PLAN
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
@@ -134,7 +135,7 @@ def stages(tmp_path_factory: pytest.TempPathFactory) -> list[tuple[Path, list[st
         ["bank import", str(paid)],
         ["cancel", "2026-0001"],
     ):
-        shutil.copytree(folder, base / name)
+        shutil.copytree(folder, base / name, ignore=shutil.ignore_patterns(ORIGIN))
         snapshots.append((base / name, rest))
         run_forked([name, str(folder), *rest])
     shutil.copytree(folder, base / "end")

@@ -134,7 +134,7 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
         assert any(name.startswith(f"{LEDGER}/ledger.sqlite") for name in holders)
         assert engine != "pbft" or "pbft.wal" in holders
     output = run("community", "forget", office, "Ben Kern", "--accept", "erasure_final")
-    assert "inbox/imported/day.csv may still have readings of m3" in output
+    assert "inbox/imported/day.csv may still have data of m3" in output
     archived.unlink()
     processes.kill("validator-3")  # during its erasure, or just before or after it
     processes.start("validator-3")

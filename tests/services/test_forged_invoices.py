@@ -23,6 +23,7 @@ from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.billing.issuance import close
 from gridpact.community.actions.members.registration import update
 from gridpact.community.actions.succession.consortium import find_open_move
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.community.billing import commit_attachment
 from gridpact.community.governance.notice_summaries import summarize_notices
 from gridpact.community.office import LEDGER, Office
@@ -77,7 +78,7 @@ def invoice(folder, last_day, first_day=None):
 
 
 def copy_office(folder, parent):
-    return shutil.copytree(folder, parent / "c", ignore=shutil.ignore_patterns("*.sock"))
+    return shutil.copytree(folder, parent / "c", ignore=shutil.ignore_patterns("*.sock", ORIGIN))
 
 
 @contextmanager

@@ -9,6 +9,7 @@ from tests.support.sharing_consortium import found_sharing
 from tests.support.trading_community import run
 from tests.support.witnessed_office import Witnessed
 
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.ledger.kernel.blocks import read_record
 from gridpact.ledger.kernel.proofs import read_proof
 from gridpact.node.verification.block_lookup import build_claim
@@ -28,7 +29,9 @@ def found_with_backup(parent):
     """Return a consortium without readings, and a copy of all its folders."""
     (parent / "true").mkdir()
     consortium = found_sharing(parent / "true")
-    shutil.copytree(parent / "true", parent / "backup", symlinks=True)
+    shutil.copytree(
+        parent / "true", parent / "backup", symlinks=True, ignore=shutil.ignore_patterns(ORIGIN)
+    )
     return consortium, Witnessed(parent / "backup")
 
 

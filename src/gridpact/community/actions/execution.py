@@ -14,6 +14,7 @@ from gridpact.community.actions.backups.copier import (
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing.accepted_timeline import record_timeline
 from gridpact.community.actions.requests import Request
+from gridpact.community.backups.origin import record_origin
 from gridpact.community.database.requests import (
     LoggedRequest,
     delete_request,
@@ -149,6 +150,7 @@ def apply_plan(
         _ = session.key  # A wrong passphrase must not leave a row in the log.
     detect_older_records(folder)
     require_current_office(folder)
+    record_origin(folder)
     # The row is written first, so that no change is ever made without it.
     number = insert_request(
         folder,

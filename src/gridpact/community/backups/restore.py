@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec.structs import replace
 
+from gridpact.community.backups.origin import ORIGIN, find_newer_original
 from gridpact.community.database.bank import PENDING, select_entries
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.cache import cache_query
@@ -93,6 +94,8 @@ class _Mark(msgspec.Struct, frozen=True):
     """Id of the backup's last bank entry."""
     restores: int = 1
     """Number of unconfirmed restores that this copy stands for; see `mark_as_backup`."""
+    retired_key: bytes = b""
+    """The office's key in this copy, if it is known to have been replaced since."""
 
 
 class Restore(msgspec.Struct, frozen=True):
@@ -121,7 +124,7 @@ class _LostDocuments(msgspec.Struct, frozen=True):
     """Last day that the backup had invoiced. A document up to it may have been replaced since."""
 
 
-def mark_as_backup(copy: Path, now: datetime) -> None:
+def mark_as_backup(copy: Path, now: datetime, retired_key: bytes = b"") -> None:
     """Write the marker file that identifies a copied folder as a backup.
 
     A copy of an unconfirmed restore keeps that marker's time, since it has no newer documents. It
@@ -132,7 +135,7 @@ def mark_as_backup(copy: Path, now: datetime) -> None:
     else:
         with read_database(copy) as db:
             last_entry = max(select_entries(db), default=0)
-        write_list(copy / MARK, [_Mark(now, last_entry)])
+        write_list(copy / MARK, [_Mark(now, last_entry, retired_key=retired_key)])
 
 
 def is_restored(folder: Path) -> bool:
@@ -162,6 +165,7 @@ def require_confirmed_restore(office: Office) -> None:
     """
     marks = read_list(office.folder / MARK, _Mark)
     if not marks:
+        _require_newest_folder(office.folder)
         require_complete_records(office)
         return
     with read_database(office.folder) as db:
@@ -198,6 +202,27 @@ def require_confirmed_restore(office: Office) -> None:
             )
         )
     raise build_stop("restore_unconfirmed", [Problem(str(office.folder), text) for text in texts])
+
+
+def _require_newest_folder(folder: Path) -> None:
+    if original := find_newer_original(folder):
+        text = Message(
+            "This folder is an older copy of {original}, so it could issue invoices or bank files "
+            "twice. Work in that folder. To continue here instead, follow "
+            "`gridpact manual old-backups` and run `{command}`.",
+            original=str(original),
+            command=command_line("confirm-restore", folder),
+        )
+        raise build_stop("restore_unconfirmed", [Problem(str(folder), text)])
+
+
+def describe_retired_key(folder: Path) -> Message:
+    """Return the remedy for a restored folder whose key was replaced later."""
+    return Message(
+        "This version has a key of the office that was replaced later, and may have been stolen. "
+        "Replace it again before you confirm the restore: `{command}`.",
+        command=command_line("key", folder),
+    )
 
 
 def list_erased_members(office: Office) -> list[str]:
@@ -277,8 +302,13 @@ def confirm_restore(
             Commas separate the numbers of several sequences.
         is_takeover: whether the records came from the partners' copy.
     Raises:
-        InputError: it is not a document number, or the records have a higher one.
+        InputError: it is not a document number, the records have a higher one, or the office's
+            key has to be replaced first.
     """
+    for mark in read_list(office.folder / MARK, _Mark):
+        if mark.retired_key and mark.retired_key == office.public_key:
+            text = describe_retired_key(office.folder)
+            raise build_stop("restore_unconfirmed", [Problem(str(office.folder), text)])
     if last_number is not None:
         serials = _read_last_numbers(office, last_number)
         if not office.has_partners:  # Otherwise the ledger tells which were cancelled.
@@ -296,6 +326,7 @@ def confirm_restore(
         latest = Restore(latest.number + 1, is_reviewed=False)
     latest = replace(latest, is_confirmed=True, is_takeover=is_takeover)
     write_list(office.folder / LAST_RESTORE, [latest])
+    (office.folder / ORIGIN).unlink(missing_ok=True)
     (office.folder / MARK).unlink(missing_ok=True)
     sync_folder(office.folder)
 

@@ -17,6 +17,7 @@ from msgspec import UNSET
 from gridpact.community.billing.design import read_design
 from gridpact.community.billing.issue_log import DOCUMENTS, read_bills, require_issued
 from gridpact.community.billing.pdf_files import repair_bics
+from gridpact.community.database.requests import select_summaries
 from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.labels import format_title
 from gridpact.community.invoicing.pdf import page_of
@@ -45,7 +46,7 @@ class DeliveryRecord(msgspec.Struct, frozen=True):
 
     number: str
     time: str
-    """Empty for a recovered document."""
+    """Empty for a recovered document, and after the loss of the records."""
     accepted: bool
     """True if the mail server accepted it or it was handed over on paper; False if unconfirmed."""
 
@@ -71,6 +72,19 @@ def list_paper_members(office: Office) -> set[str]:
     """Return the ids of the members who have chosen paper for invoices and reminders."""
     choices = read_all_preferences(office.folder)
     return {member for member, choice in choices.items() if not choice.invoices_by_email}
+
+
+def read_deliveries(office: Office, period: str) -> list[DeliveryRecord]:
+    """Return a period's delivery records. If their file is lost, no delivery is confirmed."""
+    path = office.folder / DOCUMENTS / period / SENT
+    is_lost = not path.exists() and any(
+        title.parameters.get("period") == period and summary.parameters.get("count")
+        for title, summary in select_summaries(office.folder, "send")
+    )
+    if not is_lost:
+        return read_list(path, DeliveryRecord)
+    documents = (document for bill in read_bills(office, period) for document in bill.documents)
+    return [DeliveryRecord(document.number, "", accepted=False) for document in documents]
 
 
 def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list[Letter]:
@@ -104,7 +118,7 @@ def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list
         raise InputError(
             [Problem("--again", f"{', '.join(unknown)}: not a document number of {period}")]
         )
-    records = {record.number: record for record in read_list(folder / SENT, DeliveryRecord)}
+    records = {record.number: record for record in read_deliveries(office, period)}
     sent = records.keys() - set(again)
     cancelled = {document.cancels for document in documents} - records.keys() - {""}
     skipped, letters = sent | cancelled, []
@@ -140,13 +154,13 @@ def hand_over(office: Office, period: str, letters: Sequence[Letter], now: datet
     path = office.folder / DOCUMENTS / period / SENT
     numbers = [document.number for letter in letters for document in letter.documents]
     records = [DeliveryRecord(number, f"{now:%Y-%m-%d %H:%M}", accepted=True) for number in numbers]
-    write_list(path, [*read_list(path, DeliveryRecord), *records])
+    write_list(path, [*read_deliveries(office, period), *records])
 
 
 def mark_unconfirmed(office: Office, period: str, numbers: Collection[str]) -> None:
     """Record that documents may have been sent, unless their delivery is known."""
     folder = office.folder / DOCUMENTS / period
-    records = read_list(folder / SENT, DeliveryRecord)
+    records = read_deliveries(office, period)
     if unknown := sorted(set(numbers) - {record.number for record in records}):
         make_folder(folder)
         write_list(
@@ -177,7 +191,7 @@ def _send(
     """Send a message that attaches the documents and lists their amounts, and record it."""
     settings, folder = office.settings, office.folder / DOCUMENTS / period
     numbers = [document.number for document in letter.documents]
-    before = read_list(folder / SENT, DeliveryRecord)
+    before = read_deliveries(office, period)
 
     def record(*, accepted: bool) -> None:
         own = [DeliveryRecord(number, f"{now:%Y-%m-%d %H:%M}", accepted) for number in numbers]

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.cache import cache_query
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
     from sqlite3 import Connection
 
 
@@ -21,6 +21,12 @@ def save_reason(db: Connection, places: Iterable[tuple[str, str]], reason: str) 
             " VALUES (NULL, ?, ?, ?, (SELECT coalesce(max(id), 0) FROM bills))",
             ((member, period, reason) for member, period in places),
         )
+
+
+def edit_reasons(db: Connection, edit: Callable[[str], str]) -> None:
+    """Replace every stored reason. Issued documents keep theirs."""
+    db.create_function("edit", 1, edit)
+    db.execute("UPDATE correction_reasons SET reason = edit(reason)")
 
 
 @cache_query

@@ -131,6 +131,19 @@ def select_requests(folder: Path, request_id: str | None = None) -> list[LoggedR
     ]
 
 
+def select_summaries(folder: Path, action: str) -> list[tuple[Message, Message]]:
+    """Return the title and the summary of each completed request of an action."""
+    if not _has_log(folder):
+        return []
+    with _connect(folder) as db:
+        query = "SELECT title, summary FROM requests WHERE action = ? AND state = 'done'"
+        rows = db.execute(query, (action,)).fetchall()
+    return [
+        (decode_message(msgspec.json.decode(title)), decode_message(msgspec.json.decode(summary)))
+        for title, summary in rows
+    ]
+
+
 def _has_log(folder: Path) -> bool:
     return (folder / FILE).exists() and (folder / FILE).stat().st_size > 0
 

@@ -5,7 +5,7 @@ It has members' ids, but no names or addresses, which are read when a letter is 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import date
 from pathlib import Path
@@ -84,6 +84,14 @@ def update_delivery(folder: Path, number: int, member_id: str, state: State) -> 
     with _DELIVERIES.write(folder) as db:
         query = "UPDATE deliveries SET state = ? WHERE number = ? AND member_id = ?"
         db.execute(query, (state, number, member_id))
+
+
+def edit_circulars(folder: Path, edit: Callable[[str], str]) -> None:
+    """Replace the subject and the text of every circular."""
+    if (folder / FILE).exists():
+        with _CIRCULARS.write(folder) as db:
+            db.create_function("edit", 1, edit)
+            db.execute("UPDATE circulars SET subject = edit(subject), text = edit(text)")
 
 
 def export_deliveries(folder: Path, member_id: str) -> list[dict[str, object]]:

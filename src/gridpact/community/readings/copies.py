@@ -85,7 +85,9 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
         )
         if path.exists()
     ]
-    for path, series in _read_tables(office, tables, [p.member for p in people], points).items():
+    # A bank statement that was rejected or still waits has the member's IBAN.
+    traces = points | ({key_of(person.member.party.iban)} - {""})
+    for path, series in _read_tables(office, tables, [p.member for p in people], traces).items():
         # A metering point that has changed hands may have the other member's readings in it.
         is_own = all(owners and owners <= points - others for owners in series)
         if is_own and _is_archived(folder, path):

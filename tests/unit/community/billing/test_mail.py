@@ -22,7 +22,9 @@ from tests.support.document_cases import INVOICE
 from tests.support.mail_server import DENIED, PASSWORD, USER, MailServer
 from typer.testing import CliRunner
 
+from gridpact import Community
 from gridpact.apps.cli import app
+from gridpact.community.actions.billing.documents import SendDocuments
 from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.billing import mail as sending
 from gridpact.community.billing.issue_log import DOCUMENTS, read_bills
@@ -354,3 +356,14 @@ def test_a_password_with_an_umlaut_is_sent_as_utf8(start, mechanism):
 )
 def test_the_first_address_of_a_cell_is_used_with_an_ascii_domain(cell, address):
     assert address_of(Party(id="1", name="Anna", email=cell)) == address
+
+
+def test_nothing_is_sent_twice_after_the_record_is_lost(issued: Office, start: Start) -> None:
+    server = start()
+    write_settings(issued, server)
+    community = Community(issued.folder)
+    community.apply(SendDocuments(PERIOD))
+    (issued.folder / DOCUMENTS / PERIOD / sending.SENT).unlink()
+    for again in ([], ["2026-0004"], []):
+        community.apply(SendDocuments(PERIOD, again))
+    assert numbers(server) == ["2026-0003", "2026-0004", "2026-0005", "2026-0004"]

@@ -26,6 +26,7 @@ from tests.unit.community.actions.corrections.test_past_periods import (
 from gridpact.community.actions.billing.documents import CancelDocument
 from gridpact.community.actions.corrections.manual_rows import AddManualRow
 from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.manual_rows import ManualRow, insert_manual_row
@@ -260,6 +261,7 @@ def test_a_markets_rows_are_divided_by_the_amounts_of_their_slots(tmp_path):
     trading_invoices.report(folder, 29)
     trading_invoices.catch_up(folder, 32, 1)
     books, expected = Books(folder), Books(copytree(folder, tmp_path / "right"))
+    (tmp_path / "right" / ORIGIN).unlink()  # The twin stands for another community.
     edit_settings(expected.office, vat=change_on(30))
     for own in (books, expected):
         own.close(NOVEMBER, accept=["market_estimates"])

@@ -7,6 +7,7 @@ from tests.support.trading_community import run
 from tests.support.witnessed_office import Witnessed, found_witnessed
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.ledger.days.checks import Reason
 
@@ -27,7 +28,11 @@ def test_a_month_waits_for_the_release_and_then_equals_its_honest_twin(tmp_path,
     honest.report(29)
     honest.report(30)
     dishonest, absent = (
-        Witnessed(shutil.copytree(parent, tmp_path / name, symlinks=True))
+        Witnessed(
+            shutil.copytree(
+                parent, tmp_path / name, symlinks=True, ignore=shutil.ignore_patterns(ORIGIN)
+            )
+        )
         for name in ("dishonest", "absent")
     )
     honest.confirm(29, 30)

@@ -6,14 +6,19 @@ import base64
 import hmac
 import re
 import secrets
+import sqlite3
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from cryptography.hazmat.primitives.hashes import SHA1
 from cryptography.hazmat.primitives.twofactor.totp import TOTP
 
+from gridpact.apps.web.credentials.accounts_schema import SCHEMA
 from gridpact.core.codec import sha256
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from gridpact.apps.web.credentials.accounts import Account, Accounts
 
 DIGITS, STEP_S, SECRET_BYTES = 6, 30, 20
@@ -110,6 +115,28 @@ def set_required(accounts: Accounts, *, is_required: bool) -> None:
         db.execute("DELETE FROM requirements WHERE name = 'second factor'")
         if is_required:
             db.execute("INSERT INTO requirements VALUES ('second factor')")
+
+
+def strip_second_factors(path: Path, reader: str) -> bytes:
+    """Return a backup's accounts database with the secrets of only one login, given by name.
+
+    The other apps get random secrets instead of none, so that a password alone opens no login
+    after a restore. Backup codes are short enough to be found from their hashes.
+    """
+    with (
+        closing(sqlite3.connect(f"{path.resolve().as_uri()}?immutable=1", uri=True)) as stored,
+        closing(sqlite3.connect("", isolation_level=None)) as db,
+    ):
+        stored.backup(db)
+        db.executescript(SCHEMA)  # An earlier release's file may lack the tables.
+        db.execute(
+            "UPDATE authenticators SET secret = randomblob(?)"
+            " WHERE account NOT IN (SELECT id FROM accounts WHERE name = ?)",
+            (SECRET_BYTES, reader),
+        )
+        db.execute("DELETE FROM backup_codes")
+        db.execute("VACUUM")  # Free space may still have the secrets.
+        return db.serialize()
 
 
 def _find_step(secret: bytes, code: str, now_s: int) -> int | None:

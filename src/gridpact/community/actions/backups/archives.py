@@ -5,7 +5,7 @@ from __future__ import annotations
 import lzma
 import shutil
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import IO, NoReturn
@@ -50,8 +50,12 @@ class _Chunks(list[bytes]):
         return data
 
 
-def stream_archive(backup: Path) -> Iterator[bytes]:
-    """Yield a ZIP archive of a backup piece by piece, so that its size is not limited by memory."""
+def stream_archive(backup: Path, replaced: Mapping[Path, bytes] | None = None) -> Iterator[bytes]:
+    """Yield a ZIP archive of a backup piece by piece, so that its size is not limited by memory.
+
+    Args:
+        replaced: contents that the archive has in place of some files'.
+    """
     output = _Chunks()
     with ZipFile(output, "w") as archive:
         for path in sorted(filter(Path.is_file, backup.rglob("*"))):
@@ -59,6 +63,9 @@ def stream_archive(backup: Path) -> Iterator[bytes]:
                 path, path.relative_to(backup.parent), strict_timestamps=False
             )
             entry.compress_type = ZIP_DEFLATED
+            if replaced and path in replaced:
+                archive.writestr(entry, replaced[path])
+                continue
             with path.open("rb") as source, archive.open(entry, "w") as sink:
                 for chunk in iter(partial(source.read, CHUNK_BYTES), b""):
                     sink.write(chunk)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.actions.backups.records import is_database, is_kept
+from gridpact.community.backups.origin import list_genesis_files
 from gridpact.community.backups.restore import MARK, mark_as_backup
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.billing.mail import SENT, DeliveryRecord
@@ -26,7 +27,7 @@ from gridpact.core.files import OWNER_ONLY, copy_durably, write_durably, written
 from gridpact.core.text.translation import Message
 from gridpact.node.duty_key import DUTY_KEYS, SEALED
 from gridpact.node.signer.keyfile import public_key
-from gridpact.node.storage.predecessors import PREDECESSORS, locate_predecessor
+from gridpact.node.storage.predecessors import locate_predecessor
 from gridpact.node.storage.store import GENESIS, LedgerStore
 from gridpact.node.verification.backup import copy_database, copy_ledger
 from gridpact.node.verification.succession import check_link
@@ -130,8 +131,7 @@ def thin_out(folder: Path, target: Path) -> list[Path]:
 def list_backups(folder: Path, target: Path) -> dict[datetime, Path]:
     """Return the backups of a community in `target`, by the local time in their names."""
     start = folder.resolve().name.replace("%", "%%")
-    ledgers = [folder / LEDGER, *folder.glob(f"{PREDECESSORS}/*")]
-    own = {(ledger / GENESIS).read_bytes() for ledger in ledgers if (ledger / GENESIS).is_file()}
+    own = list_genesis_files(folder)
     backups = {}
     for path in target.glob(f"*/{LEDGER}/{GENESIS}"):
         copy = path.parent.parent

@@ -23,7 +23,13 @@ from gridpact.community.actions.backups.office_key import open_recovery_file
 from gridpact.community.actions.backups.records import is_kept
 from gridpact.community.actions.backups.target_copier import Basis, attach_target, update_target
 from gridpact.community.actions.requests import log_event
-from gridpact.community.backups.restore import MARK, confirm_restore, mark_as_backup, read_restore
+from gridpact.community.backups.restore import (
+    MARK,
+    confirm_restore,
+    describe_retired_key,
+    mark_as_backup,
+    read_restore,
+)
 from gridpact.community.backups.targets.local_state import Choice
 from gridpact.community.backups.targets.store import TargetStore, connect, is_copy_folder
 from gridpact.community.backups.targets.types import LONG_PAUSES_S, Storage, Target, TargetError
@@ -80,6 +86,8 @@ class Restoration:
     findings: list[Finding] = field(default_factory=list)
     key: SigningKey | None = None
     """The office's key, if the recovery code has opened it."""
+    retired_key: bytes = b""
+    """The records' key of the office, if a later generation has another."""
     source: _Source | None = field(default=None, repr=False)
 
     @property
@@ -126,6 +134,8 @@ class Restoration:
             require_empty(folder)
             # A validator's ledger may be far ahead, and only a takeover continues such an office.
             is_complete = is_complete and not runs_by_itself(staging / LEDGER)
+            # Otherwise the next copy would be encrypted for a key that may have been stolen.
+            is_complete = is_complete and not self.retired_key
             self._record_restore(is_complete=is_complete)
             if self.source is not None:
                 attach_target(staging, self.source.choice, self.source.heads)
@@ -148,7 +158,8 @@ class Restoration:
             write_list(staging / RESTORED_FILES, files)
         else:
             if not (staging / MARK).exists():
-                mark_as_backup(staging, self.made or datetime.now(office.settings.zone))
+                made = self.made or datetime.now(office.settings.zone)
+                mark_as_backup(staging, made, self.retired_key)
                 stop_runs(staging)
             if is_complete:
                 confirm_restore(office)
@@ -164,7 +175,8 @@ class Restoration:
                 "`gridpact manual old-backups` and run `{command}`.",
                 command=command_line("confirm-restore", self.folder),
             )
-            return [Finding("restore_unconfirmed", Level.WARNING, text)]
+            texts = [text, describe_retired_key(self.folder)] if self.retired_key else [text]
+            return list_findings("restore_unconfirmed", Level.WARNING, texts)
         text = Message(
             "Later changes of mandates, bank accounts, memberships, suppliers' prices, logins and "
             "passwords are missing. Repeat them before the next direct debit."
@@ -199,7 +211,14 @@ def stage_copy(folder: Path, target: Target, code: str, day: date | None = None)
         restoration.is_newest = heads[-1] is not None and head is heads[-1].head
         restoration.generations = [item.made.astimezone(zone) for item in readable]
         restoration.source = _Source(Choice(root, head.chain), intact, Basis(head, key))
-        restoration.key = key if key.public == public_key(restoration.staging / KEY) else None
+        office_key = public_key(restoration.staging / KEY)
+        restoration.key = key if key.public == office_key else None
+        is_replaced = head is not intact[-1].head and office_key not in dict(
+            intact[-1].head.readers
+        )
+        # With validators, the ledger itself rejects a replaced key.
+        if is_replaced and not runs_by_itself(restoration.staging / LEDGER):
+            restoration.retired_key = office_key
         restoration.findings += list_findings("generation_skipped", Level.WARNING, failures)
         if not (restoration.is_newest or failures or day):
             text = Message("A newer daily version is damaged, or needs a later recovery code.")

@@ -15,6 +15,7 @@ from threading import Event, Thread
 import msgspec
 from msgspec.structs import replace
 
+from gridpact.community.backups.origin import find_original, record_origin
 from gridpact.community.office import LEDGER, SETTINGS, is_moving
 from gridpact.community.settings import read_settings
 from gridpact.community.views.governance.anchoring import (
@@ -140,6 +141,10 @@ def _anchor(folder: Path, client: ParentClient) -> AnchorStatus:
 def _send_anchors(
     folder: Path, client: ParentClient, history: AnchorHistory, status: AnchorStatus
 ) -> None:
+    original = find_original(folder)
+    if original and (original / ANCHOR_KEY).is_file():  # Its ledger would contradict our anchors.
+        text = f"is a copy of {original}; to anchor from here, delete {original / ANCHORING}"
+        raise InputError([Problem(str(folder), text)])
     author, nonce = Author(history.community, unlock_with(folder / ANCHOR_KEY).sign), history.nonce
     for chain, blocks in status.unanchored.items():
         for first in range(0, len(blocks), BLOCKS_AT_ONCE):
@@ -223,6 +228,7 @@ def _list_chains(folder: Path) -> list[bytes]:
 
 
 def _save_contact(folder: Path, contact: Contact) -> None:
+    record_origin(folder)
     write_atomically(folder / CONTACT, msgspec.json.encode(contact), OWNER_ONLY)
 
 

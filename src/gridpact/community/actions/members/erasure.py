@@ -7,6 +7,7 @@ from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.backups.before_update import delete_update_backup
+from gridpact.community.actions.members.mentions import erase_mentions
 from gridpact.community.billing.day_endings import plan_endings
 from gridpact.community.billing.issue_log import list_own_documents
 from gridpact.community.database.connection import compact_database, write_database
@@ -102,6 +103,7 @@ def forget(office: Office, name: str, key: SigningKey, today: date | None = None
     erase_preferences(office.folder, person.id)
     erase_battery_report(office.folder, person.id)
     erase_period_totals(office.folder, person.id)
+    erase_mentions(office.folder, person, people)
     erase_deliveries(office.folder, person.id)
     erase_findings(office.folder)
     office.read()

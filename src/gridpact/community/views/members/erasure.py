@@ -63,7 +63,7 @@ def describe_erasures(office: Office, member: str = "") -> Iterator[Message]:
     for item in list_remaining(office.folder):
         if member in ("", item.member):
             yield Message(
-                "{file} may still have readings of {member}. Delete it, or remove them from it.",
+                "{file} may still have data of {member}. Delete it, or remove the data from it.",
                 file=item.path,
                 member=item.member,
             )

@@ -29,6 +29,7 @@ from gridpact.community.actions.settings.settings_file import (
     read_settings_text,
 )
 from gridpact.community.actions.succession.rehearsal import make_copy
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.community.office import Office
 from gridpact.community.settings import read_settings
 from gridpact.community.views.governance.anchoring import (
@@ -223,6 +224,17 @@ def test_an_invoice_from_an_outage_verifies_later(parent, folder, monkeypatch):
     assert verify(folder, parent.address)["ok"]
 
 
+def test_a_copied_folder_anchors_only_after_its_original_has_stopped(parent, folder, tmp_path):
+    copy = shutil.copytree(folder, tmp_path / "other" / "c")
+    anchored = list_anchored(parent, folder)
+    add_member(copy)
+    assert call("ledger", "anchor", copy).code == 1
+    assert list_anchored(parent, folder) == anchored
+    shutil.rmtree((folder / ANCHOR_KEY).parent)
+    run("ledger", "anchor", copy)
+    assert list_anchored(parent, copy)["height"] > anchored["height"]
+
+
 def test_a_rewrite_is_found_until_the_parent_accepts_it_as_a_restore(
     parent, folder, tmp_path, monkeypatch
 ):
@@ -231,6 +243,7 @@ def test_a_rewrite_is_found_until_the_parent_accepts_it_as_a_restore(
     assert not (backup / ANCHOR_KEY).exists()
     assert not is_record(ANCHOR_KEY)
     rewritten = shutil.copytree(folder, tmp_path / "other" / "c")
+    (rewritten / ORIGIN).unlink()  # as a dishonest office would
     kept_height = list_anchored(parent, folder)["height"]
     add_member(folder)
     run("community", "close", folder, PERIOD, *DATED)

@@ -18,9 +18,14 @@ from gridpact.apps.cli import app as cli
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.credentials import passwords, read_tokens
 from gridpact.apps.web.credentials.restored_accounts import open_accounts
-from gridpact.apps.web.credentials.second_factors import create_backup_codes, use_backup_code
+from gridpact.apps.web.credentials.second_factors import (
+    create_backup_codes,
+    read_secret,
+    use_backup_code,
+)
 from gridpact.community.actions.backups.archives import stream_archive
 from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.backups.restore import LOST_DECISIONS, MARK, finish_restore
 from gridpact.community.office import Office
 
@@ -99,3 +104,17 @@ def test_the_office_gets_back_in_and_is_reminded_until_it_has_checked(browser, t
         page = client.post(f"{BACKUPS}/restore-checked")
         assert (page.status_code, 'id="restore"' in page.text) == (200, False)
         assert "restored from a backup" not in client.get("/office").text
+
+
+def test_a_downloaded_backup_has_no_second_factor_of_another_user(browser, tmp_path):
+    for name in ("olga", "tina"):
+        browser.sign_in(name)
+        browser.enrol(name)
+    save_schedule(browser.folder, Schedule(str(tmp_path / "usb")))
+    copy, _ = back_up(browser.folder, tmp_path / "usb", NOW)
+    archive = ZipFile(BytesIO(browser.get(f"{BACKUPS}/stored/{copy.name}").content))
+    assert browser.secrets["olga"] not in archive.read(f"{copy.name}/accounts.sqlite")
+    archive.extractall(tmp_path)
+    with closing(open_accounts(tmp_path / copy.name)) as accounts:
+        assert read_secret(accounts, accounts.find_named("tina")) == browser.secrets["tina"]
+        assert read_secret(accounts, accounts.find_named("olga"))  # A password is not enough.

@@ -24,13 +24,16 @@ from gridpact.community.actions.backups.office_key import new_code, replace_key
 from gridpact.community.actions.backups.restoration import extract_target, stage_backup, stage_copy
 from gridpact.community.actions.backups.target_copier import COPY_KEY
 from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
-from gridpact.community.actions.members.edits import EraseMember
+from gridpact.community.actions.members.edits import EditMember, EraseMember
 from gridpact.community.actions.payments.bank import WriteOff
 from gridpact.community.actions.payments.bank_files import CreateBankFiles
+from gridpact.community.actions.settings.edits import ConfirmRestore
 from gridpact.community.backups.restore import MARK, read_restore
 from gridpact.community.backups.targets.local_state import FOLDER, read_choice
 from gridpact.community.backups.targets.types import Target
 from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY, Office
 from gridpact.node.signer.keyfile import public_key, unlock
 
@@ -246,3 +249,33 @@ def test_a_damaged_backup_is_not_installed(site, tmp_path):
     (backup / "office.sqlite").write_bytes(b"")
     assert list_stop_codes(stage_backup, new, backup) == {"copy_damaged"}
     assert (new.exists(), list_hidden(tmp_path)) == (False, [])
+
+
+def test_a_version_with_a_replaced_key_continues_only_with_a_new_one(site):
+    site.pass_days(1)
+    replace_key(Office.open(site.folder), unlock(site.folder / KEY), b"a new sentence")
+    heads = site.list_heads()
+    restored, codes = site.restore(day=date(2026, 7, 3))
+    assert "restore_unconfirmed" in codes
+    for action in (ConfirmRestore(), CreateBankFiles()):
+        assert list_stop_codes(site.apply, action, restored) == {"restore_unconfirmed"}
+    assert site.list_heads() == heads
+    site.code = replace_key(Office.open(restored), unlock(restored / KEY), b"a third sentence")
+    site.apply(ConfirmRestore(), restored)
+    assert (site.copy(restored), read_state(restored)) == (set(), "current")
+    assert public_key(site.restore("again")[0] / KEY) == public_key(restored / KEY)
+
+
+def test_the_row_of_an_erased_member_with_invoices_is_not_imported(site):
+    site.pass_days(31)
+    site.apply(ClosePeriod("2026-07"))
+    site.apply(WriteOff(["2026-0003", "2026-0006"]))
+    site.pass_days(500)
+    person = read_people(site.folder)[2]
+    fields = format_member(
+        person.member, get_mode(Office.open(site.folder)).read_sites([person])["m3"]
+    )
+    site.apply(EraseMember("Ben Kern"), accept=["erasure_final"])
+    fields["id"] = ""
+    assert list_stop_codes(site.apply, EditMember(fields)) == {"member_erased"}
+    site.apply(EditMember(fields | {"from-0": "2028-01-01", "to-0": ""}))  # The member returns.

@@ -5,18 +5,24 @@ from __future__ import annotations
 import gzip
 import io
 import zipfile
+from contextlib import nullcontext
 from functools import partial
 
 import pytest
 from tests.support.community_folder import ADA, BEN, FIRST, TABLE, day_file, join
+from tests.support.erasure_cases import find_files
 
 from gridpact import Community
 from gridpact.community.actions.backups.before_update import locate_update_backup
+from gridpact.community.actions.mail.news import SaveNews
 from gridpact.community.actions.members.edits import EraseMember
 from gridpact.community.actions.members.erasure import forget
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.correction_reasons import read_pending_reasons, save_reason
 from gridpact.community.database.json_files import ARCHIVE, MEMBERS
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.json_lists import write_list
+from gridpact.community.members.circulars import Circular, insert_circular, read_circulars
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY
 from gridpact.community.readings.copies import list_remaining
@@ -24,6 +30,7 @@ from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.inbox import reject_file
 from gridpact.community.readings.meter_files import PointFinder
 from gridpact.community.readings.operator_points import OperatorPoints, keep_points, latest_points
+from gridpact.community.views.mail.news import list_news
 from gridpact.community.views.members.erasure import describe_erasures
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.reader import read_with_gaps
@@ -182,3 +189,40 @@ def test_archived_messages_lose_the_members_parts_also_when_compressed(office):
     assert files == unchanged | {name: new for name, (_, new) in edited.items()}
     listed = [item.path.removeprefix("inbox/") for item in list_remaining(office.folder)]
     assert listed == list(unchanged)[1:]
+
+
+@pytest.mark.parametrize(("state", "is_stopped"), [("abgelehnt", True), ("aktiv", False)])
+def test_the_row_of_an_erased_member_without_invoices_is_not_imported(office, state, is_stopped):
+    head = TABLE.replace("\n", ";aktiv\n").replace("von;aktiv", "von;Status")
+    join(office, f"{head}Ben Kern;{BEN};Verbrauch;;abgelehnt\n")
+    forget(office, "Ben Kern", unlock(office.folder / KEY))
+    with pytest.raises(InputError) if is_stopped else nullcontext():
+        join(office, f"{head}Ben Kern;{BEN};Verbrauch;;{state}\n")
+    assert len(read_people(office.folder)) == (3 if is_stopped else 4)
+
+
+@pytest.mark.parametrize("has_namesake", [False, True])
+def test_the_offices_texts_lose_the_members_name(office, has_namesake):
+    table = TABLE.replace("Ada Moser", "Ben Kern jun.") if has_namesake else TABLE
+    join(office, table)
+    join(office, f"{table}Ben Kern;{BEN};Verbrauch;\n")
+    folder, text = office.folder, "Thanks to Ben  Kern and Ben Kerner."
+    Community(folder).apply(SaveNews(FIRST, text))
+    insert_circular(folder, Circular(1, FIRST, text, text, {}))
+    with write_database(folder) as db:
+        save_reason(db, [("m1", "2026-11")], text)
+    forget(office, "m3", unlock(folder / KEY))
+    (circular,) = read_circulars(folder)
+    ((_, reason),) = read_pending_reasons(folder)["m1"]
+    texts = {list_news(folder)[0].text, circular.subject, circular.text, reason}
+    assert texts == {text if has_namesake else "Thanks to … and Ben Kerner."}
+    assert bool(find_files(folder, [b"Ben  Kern"])) == has_namesake
+
+
+def test_a_rejected_statement_with_the_members_account_is_listed(office):
+    join(office, f"{HEAD}Ben Kern;{BEN};Verbrauch;;Kernweg 9;{IBANS[0]};10.01.2026;\n")
+    (rejected := office.folder / "inbox/rejected").mkdir(parents=True)
+    for iban in IBANS:
+        (rejected / f"{iban[-1]}.xml").write_text(f"<Document><IBAN>{iban}</IBAN></Document>")
+    forget(office, "Ben Kern", unlock(office.folder / KEY))
+    assert [item.path for item in list_remaining(office.folder)] == ["inbox/rejected/1.xml"]

@@ -19,6 +19,8 @@ from gridpact.community.actions.billing.issuance.close import close, end_days
 from gridpact.community.actions.members.erasure import forget
 from gridpact.community.actions.succession import move as steps
 from gridpact.community.actions.succession.parts import divide_entries
+from gridpact.community.backups.origin import record_origin
+from gridpact.community.backups.restore import require_confirmed_restore
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MOVE, OFFICE, Office, is_moving
 from gridpact.community.views.members.export import export_member
@@ -115,6 +117,16 @@ def test_the_old_ledger_is_frozen_and_a_backup_needs_it(folder, tmp_path):
     with pytest.raises(InputError, match="holds no ledger"):
         check_backup(folder, backup, lambda *_: None)
     assert "was not checked" in run("ledger", "audit", backup)
+
+
+def test_a_copy_from_before_the_move_issues_nothing(folder, tmp_path):
+    record_origin(folder)  # as any action does
+    older = Office.open(shutil.copytree(folder, tmp_path / "older"))
+    require_confirmed_restore(older)
+    run("community", "move", folder, *AUCTION)
+    require_confirmed_restore(Office.open(folder))
+    with pytest.raises(InputError):
+        require_confirmed_restore(older)
 
 
 def test_an_audit_finds_balances_that_differ_from_the_old_ledger(folder, monkeypatch):

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.community.actions.billing.changed_amounts import Correction, corrections
 from gridpact.community.actions.billing.issuance.period_facts import store_inferred_facts
+from gridpact.community.actions.members.registration.erased_rows import reject_erased_rows
 from gridpact.community.actions.members.registration.ownership import (
     keep_ownership,
     require_same_ownership,
@@ -313,7 +314,7 @@ def identify_entries(
     """Return the member for each entry of a member table, then the known members that it omits.
 
     Raises:
-        InputError: as `identify_members`.
+        InputError: as `identify_members` and `reject_erased_rows`.
     """
 
     @cache
@@ -327,7 +328,10 @@ def identify_entries(
     entries = list(map(get_mode(office).complete_entry, entries))
     debited = read_debited_mandates(office.folder)
     people = identify_members(known, entries, office.public_key, is_number_fixed, debited)
-    return recover_members(office, {person.id for person in known}, people)
+    ids = {person.id for person in known}
+    new = [entry for entry, person in zip(entries, people, strict=False) if person.id not in ids]
+    reject_erased_rows(office, known, new)
+    return recover_members(office, ids, people)
 
 
 def _describe_rating(rating: Rating) -> str:

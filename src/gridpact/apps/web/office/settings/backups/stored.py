@@ -16,6 +16,8 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Stream
 
+from gridpact.apps.web.credentials.accounts import FILE
+from gridpact.apps.web.credentials.second_factors import strip_second_factors
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.framework.actions import start_job
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
@@ -29,10 +31,13 @@ UPLOAD_BYTES_MAX = 2**31
 
 @get("/settings/backups/stored/{name:str}", sync_to_thread=True)
 def download_backup(request: WebRequest, name: FromPath[str]) -> Stream:
-    """Send a stored backup as a ZIP archive."""
+    """Send a stored backup as a ZIP archive, without other users' second factors."""
     backup = _find_backup(request, name)
     headers = {"content-disposition": f"attachment; filename*=UTF-8''{quote(name, safe='')}.zip"}
-    return Stream(stream_archive(backup), media_type="application/zip", headers=headers)
+    account, logins = get_context(request).account, backup / FILE
+    reader = account.name if account else ""
+    replaced = {logins: strip_second_factors(logins, reader)} if logins.is_file() else {}
+    return Stream(stream_archive(backup, replaced), media_type="application/zip", headers=headers)
 
 
 @post("/settings/backups/stored/{name:str}", sync_to_thread=True)
