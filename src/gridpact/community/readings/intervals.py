@@ -10,16 +10,18 @@ from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.ledger_days import energy_of
+from gridpact.community.readings.amounts import find_nearest
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
+    from gridpact.ledger.days.types import DayEnergy, PointEnergy
 
 INTERVALS_MIN = 23
 """Number of hours in the shortest day. Longer intervals would overstate the shared energy."""
@@ -94,7 +96,36 @@ def align_intervals(
     return result
 
 
-def _count(point: MarkedPoint) -> int:
+def describe_longer_intervals(
+    office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> Iterator[Message]:
+    """Doubt aligned readings that have longer intervals than the community's nearest other day."""
+    counts = {day: _count(point) for (_, day), item in energies.items() for point in item.points}
+    stored = set(office.entries.list_days("energy"))
+
+    def is_longer(day: date, other: date) -> bool:
+        # A clock change alters the number of intervals by far less than a half.
+        return 0 < counts[day] * 1.5 < office.entries.summarize_day("energy", other, _count_day)
+
+    days = sorted(
+        day for day in filter(office.is_shared, counts) if day not in stored or is_longer(day, day)
+    )
+    nearest = find_nearest(stored - counts.keys(), days[0], 1) if days else []
+    if longer := [day for day in days for other in nearest if is_longer(day, other)]:
+        yield Message(
+            "From {first} on, readings have longer intervals than before. All members' energy "
+            "would be added up to them, so that more counts as shared. Export the files with the "
+            "usual intervals, unless a meter has only these.",
+            first=longer[0],
+        )
+
+
+def _count_day(energies: Mapping[str, DayEnergy]) -> int:
+    counts = (_count(point) for energy in energies.values() for point in energy.points)
+    return min(filter(None, counts), default=0)
+
+
+def _count(point: PointEnergy) -> int:
     return len(point.taken_wh or point.given_wh)
 
 

@@ -214,6 +214,8 @@ def _assign_series(
             flags = _merge_flags(holding.point, series, *sources[place], len(candidates))
             if is_same_curve(wh[place], series.energy_wh):
                 miscounts.append(describe_double_count(f"{sources[place][0]} + {series.origin}"))
+            elif not series.role_is_stated and series.energy_wh[wh[place] > 0].any():
+                miscounts += _check_assumed_sum(sources[place][0], series, direction, candidates)
         sources[place] = series.origin, flags
         wh[place] += series.energy_wh
         ends[place].append(series.ends)
@@ -246,6 +248,22 @@ def _check_assumed_consumption(series: MeterSeries, hours: IntArray) -> Iterator
             "{origin} states no direction and is read as consumption, but looks like solar power; "
             "if it is the feed-in, {remedy}",
             origin=series.origin,
+            remedy=Message("add --set columns.NAME=export").in_browser(
+                Message("say so under “Map columns”")
+            ),
+        )
+
+
+def _check_assumed_sum(
+    origin: str, series: MeterSeries, direction: int, candidates: Sequence[Holding]
+) -> Iterator[Message]:
+    """Doubt a second series for a member's only consumption point, such as a turbine's or gas."""
+    if direction == TAKEN and sum(candidate.takes for candidate in candidates) == 1:
+        yield Message(
+            "{second} states no direction and is added to the consumption in {first}; if it is "
+            "the feed-in, {remedy}",
+            first=origin,
+            second=series.origin,
             remedy=Message("add --set columns.NAME=export").in_browser(
                 Message("say so under “Map columns”")
             ),

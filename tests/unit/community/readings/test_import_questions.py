@@ -203,6 +203,40 @@ def test_a_mornings_counter_in_a_format_of_intervals_is_a_question(week, tmp_pat
     apply_after_stop(week, ImportReadings([path]), "constant_factor")
 
 
+def write_hours(folder, day):
+    path = folder / f"hours-{day}.csv"
+    rows = (f"{FIRST + timedelta(day)} {h:02}:00,{sum(LOAD[4 * h : 4 * h + 4])}" for h in range(24))
+    path.write_text("\n".join([f"start,{ADA} Wh", *rows]), "utf-8")
+    return path
+
+
+@pytest.mark.parametrize("order", ["hours first", "hours last", "together"])
+def test_hours_after_quarter_hours_are_asked_once(week, tmp_path, order):
+    for day in (7, 8):
+        hours, quarters = write_hours(tmp_path, day), write(tmp_path, {SUN: SOLAR}, [day])
+        if order == "hours last":
+            Community(week).apply(ImportReadings([quarters]))
+        action = ImportReadings([hours, quarters] if order == "together" else [hours])
+        if day == 7:
+            apply_after_stop(week, action, "longer_intervals")
+        else:
+            Community(week).apply(action)
+        Community(week).apply(ImportReadings([quarters]))
+        assert (
+            len(energy_of(Office.open(week), "m2", FIRST + timedelta(day)).points[0].given_wh) == 24
+        )
+
+
+def test_two_files_without_a_direction_are_not_added_up_unasked(tmp_path):
+    folder = copy_office(new_office, tmp_path, PROSUMER).folder
+    turbine = [500 + slot % 5 for slot in range(96)]
+    files = [
+        write(tmp_path, {"kWh": wh}).rename(tmp_path / f"{name}.csv")
+        for name, wh in (("Ada Moser", LOAD), ("Ada Moser-2", turbine))
+    ]
+    apply_after_stop(folder, ImportReadings(files), "energy_miscounted")
+
+
 def test_a_thousandfold_meter_is_rejected_in_its_first_import(tmp_path):
     folder = copy_office(new_office, tmp_path, TABLE).folder
     path = write(tmp_path, {f"{ADA} (kWh)": [1000 * wh + 1 for wh in LOAD], f"{SUN} (kWh)": SOLAR})

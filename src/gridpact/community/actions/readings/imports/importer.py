@@ -60,7 +60,11 @@ from gridpact.community.readings.gaps import (
 )
 from gridpact.community.readings.gross_values import Overlaps, find_overlaps
 from gridpact.community.readings.import_log import hash_file, record_imported
-from gridpact.community.readings.intervals import AlignedReadings, align_intervals
+from gridpact.community.readings.intervals import (
+    AlignedReadings,
+    align_intervals,
+    describe_longer_intervals,
+)
 from gridpact.community.readings.meter_files import read_member_readings
 from gridpact.community.readings.operator_points import (
     contradictions,
@@ -271,6 +275,7 @@ class _Planner:
             ignored=updates.ignored,
             doubts=warnings,
             miscounts=[*plan.miscounts, *describe_split_intervals(updates.lost_rows)],
+            longer_intervals=list(describe_longer_intervals(office, aligned.imported)),
             about_files=notes,
             gaps=gaps,
             silent=silent_days(

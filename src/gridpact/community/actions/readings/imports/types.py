@@ -109,11 +109,13 @@ class Import(NamedTuple):
     """The first and the last reading of each point that has only cumulative registers."""
     miscounts: Sequence[Message] = ()
     """Questions about members' energy that seems to count twice or not at all."""
+    longer_intervals: Sequence[Message] = ()
+    """The question about readings that make the intervals of shared days longer."""
 
     @property
     def left_out(self) -> list[str]:
         """Warnings about skipped or questionable readings."""
-        of_files = *self.doubts, *self.miscounts, *self.overlaps.questions
+        of_files = *self.doubts, *self.miscounts, *self.longer_intervals, *self.overlaps.questions
         warnings = *of_files, *self.comparison.outliers, *self.shapes
         of_messages = *self.foreign, *self.unknown_age, *self.imbalance
         return list(map(str, (*warnings, *of_messages, *self.repeats, *self.skipped_days)))
