@@ -38,7 +38,7 @@ Ada,load_ada,consumption,2024-06-10
 Ben,pv_ben,generation,2024-06-10
 """
 UNTESTED = {"all", "grid", "simbench"}
-"""`all` hides nothing, `grid` is another name for `run`, and the tests do not install SimBench."""
+"""`all` hides nothing, `node` covers `grid`, and the tests do not install SimBench."""
 
 
 class Installation:

@@ -9,7 +9,7 @@ from itertools import islice
 from numbers import Integral, Number
 from os import PathLike
 from types import NoneType
-from typing import TYPE_CHECKING, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, TypeVar, get_args
 
 from gridpact.core.errors import InputError, Problem
 
@@ -57,3 +57,19 @@ def list_items(name: str, items: Iterable[Item]) -> list[Item]:
     if len(listed) > ITEMS_MAX:
         raise InputError([Problem(name, f"has more than {ITEMS_MAX:,} items; pass fewer")])
     return listed
+
+
+def read_labels(name: str, values: Any) -> dict[Any, Any] | None:
+    """Return a dictionary or pandas series by label, or None for a value without labels.
+
+    Raises:
+        InputError: a series has a label twice.
+    """
+    is_series = getattr(values, "ndim", 0) == 1 and hasattr(values, "items")
+    if not (is_series or isinstance(values, Mapping)):
+        return None
+    labelled = dict(values.items())
+    if len(labelled) < len(values):
+        label = values.index[values.index.duplicated()].tolist()[0]
+        raise InputError([Problem(name, f"has the label {label!r} twice; give each one value")])
+    return labelled

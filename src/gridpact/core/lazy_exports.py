@@ -13,6 +13,7 @@ The `else` hides `__getattr__` from type checkers, which would otherwise accept 
 
 import sys
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
 from importlib import import_module
 from pathlib import Path
@@ -43,6 +44,11 @@ def export_lazily(package: str) -> tuple[Callable[[str], object], Callable[[], l
         return namespace[name]
 
     def list_names() -> list[str]:
-        return sorted({*namespace, *namespace["__all__"]})
+        # `help` gets every listed name, and would stop at one whose extra is not installed.
+        for name in namespace["__all__"]:
+            if name not in namespace:
+                with suppress(ModuleNotFoundError):
+                    load_name(name)
+        return sorted(namespace)
 
     return load_name, list_names

@@ -13,6 +13,7 @@ import polars as pl
 
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.consensus.raft import Profile
+from gridpact.core.arguments import read_labels
 from gridpact.core.errors import InputError, Problem
 from gridpact.lab.studies.delegates.reputation import Rules, malicious_share
 from gridpact.lab.studies.first_block import PAPER_PROFILES, measure_first_block
@@ -44,7 +45,7 @@ _COLUMNS = pl.Schema(
 
 def simulate_consensus(
     protocol: str,
-    validators: int | Mapping[str, float],
+    validators: int | Mapping[Any, float],
     *,
     profile: str = "hardened",
     one_way_ms: float | tuple[float, float] = 10,
@@ -62,8 +63,9 @@ def simulate_consensus(
         protocol: `raft`, `weighted-raft`, `sdbft`, `pbft`, `improved-pbft`, `score-dpos`,
             `ea-dpos`, or the name of a plugin's protocol.
         validators: their number, from 3 to 100, which names them `n1`, `n2` and so on, or their
-            voting weights by name, from 0 to 1,000. Only `weighted-raft` takes unequal weights.
-            They are rounded to millionths, and 0 counts as one millionth. Ties rank by name.
+            voting weights from 0 to 1,000, as a dictionary or pandas series by name or integer id.
+            Only `weighted-raft` takes unequal weights. They are rounded to millionths, and 0
+            counts as one millionth. Ties rank by name.
         profile: `hardened` is what real validators run. `paper` is our reading of the publication,
             and exists for `raft`, `weighted-raft`, `sdbft` and `score-dpos`.
         one_way_ms: the delay of every link, from 0.001 to 1,000, or the bounds `(low, high)`
@@ -85,6 +87,7 @@ def simulate_consensus(
     >>> simulate_consensus("pbft", 4).select("leader", "messages").row(0)
     ('n1', 24)
     """
+    validators = read_labels("validators", validators) or validators
     problems = [
         *_check_choice("protocol", protocol, REPLICA_ENGINES),
         *_check_validators(validators, protocol),
@@ -115,7 +118,8 @@ def simulate_consensus(
         if block.leader is not None:
             block.leader = names[block.leader]
         rows.append((protocol, profile, len(names), run, *astuple(block)))
-    return pl.DataFrame(rows, _COLUMNS, orient="row")
+    leader = pl.Int64() if _are_integers(given) else pl.String()
+    return pl.DataFrame(rows, {**_COLUMNS, "leader": leader}, orient="row")
 
 
 def simulate_delegates(  # noqa: PLR0913 - each is an input of the paper's experiment
@@ -194,6 +198,10 @@ def simulate_delegates(  # noqa: PLR0913 - each is an input of the paper's exper
     return pl.DataFrame(columns, nan_to_null=True)
 
 
+def _are_integers(names: Collection[Any]) -> bool:
+    return all(isinstance(name, Integral) and int(name).bit_length() < 64 for name in names)
+
+
 def _list_seeds(runs: int, seed: int) -> range:
     """Return the seed of each run, so that calls with different seeds share no run."""
     first = int(seed) * _RUNS_MAX
@@ -238,15 +246,16 @@ def _is_engine_except(protocol: object, exceptions: Collection[str]) -> bool:
 def _check_validators(validators: int | Mapping[Any, float], protocol: str) -> Iterator[Problem]:
     if not isinstance(validators, Mapping):
         for problem in _check_number("validators", validators, *_VALIDATORS, Integral):
-            yield Problem(problem.where, f"{problem.message}, or a dictionary of weights by name")
+            yield Problem(problem.where, f"{problem.message}, or a dictionary or series of weights")
         return
     low, high = _VALIDATORS
     if not low <= len(validators) <= high:
         yield Problem("validators", f"has {len(validators)} entries; pass {low} to {high}")
     problems = []
+    are_integers = _are_integers(validators)
     for name, weight in validators.items():
         where = f"validators[{reprlib.repr(name)}]"
-        if not isinstance(name, str):
+        if not (are_integers or isinstance(name, str)):
             problems.append(Problem(where, "the name is not a string; convert it with str()"))
         problems += _check_number(where, weight, 0, _WEIGHT_MAX)
     yield from problems

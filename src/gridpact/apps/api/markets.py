@@ -57,8 +57,8 @@ def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
     - `scores` has `day`, `participant`, and the points `credit`, `volume` and `score`.
 
     **`microgrid`** takes a window (JSON), a scenario (TOML, first day only), the content of either
-    as a dictionary, or the name `aeps22` or `rural-quarters`. Its option `weights` lists each
-    microgrid's bargaining power, which is equal by default.
+    as a dictionary, or the name `aeps22` or `rural-quarters`. Its option `weights` has each
+    microgrid's bargaining power, equal by default: a list, or a dictionary or series by id.
 
     - `members` has `participant`, the costs `alone` and `together`, `gain`, `transfer`,
       `sold_kwh` and `bought_kwh`. The cost together includes the transfer.
@@ -104,7 +104,8 @@ def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
     known = {name: value for name, value in options.items() if name in required}
     try:
         with scratch_folder() as folder, use_python_names(*required):
-            tables = functions[market](data, folder, **known)
+            arguments = [data] if market == "microgrid" else [data, folder]
+            tables = functions[market](*arguments, **known)
     except InputError as error:
         raise InputError([*problems, *error.problems]) from None
     if problems:

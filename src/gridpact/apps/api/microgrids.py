@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-import json
 import reprlib
 from collections.abc import Iterable, Mapping, Sequence
 from numbers import Real
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from gridpact.core.arguments import PATH, check_types, list_items
-from gridpact.core.errors import InputError, Problem, install
+from gridpact.core.arguments import PATH, check_types, list_items, read_labels
+from gridpact.core.errors import InputError, Problem, install, shown
 from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms
 
 if TYPE_CHECKING:
     import polars as pl
 
+    from gridpact.core.model import Scenario
     from gridpact.markets.microgrid.io.window import MicrogridWindow
     from gridpact.markets.microgrid.solver import MicrogridClearing
 
@@ -57,7 +57,7 @@ def clear_microgrids(
     Args:
         terms: prices and fee of the window.
         bids: costs and limits of each microgrid.
-        weights: bargaining power of each microgrid; equal by default.
+        weights: bargaining power of each microgrid, in the order of the bids; equal by default.
 
     Raises:
         InputError: the arguments are invalid, or the solvers are not installed.
@@ -68,6 +68,9 @@ def clear_microgrids(
     check_types(
         terms=(terms, MicrogridTerms), bids=(bids, Iterable), weights=(weights, Iterable | None)
     )
+    if read_labels("weights", weights) is not None and not _has_default_index(weights):
+        message = "has labels, but bids have none; pass a list in the order of the bids"
+        raise InputError([Problem("weights", message)])
     bids = list_items("bids", bids)
     weights = None if weights is None else list_items("weights", weights)
     check_types(**{f"bids[{index}]": (bid, MicrogridBid) for index, bid in enumerate(bids)})
@@ -80,50 +83,72 @@ def clear_microgrids(
 
 
 def clear_window(
-    data: Any, folder: Path, *, weights: Sequence[float] | None = None
+    data: Any, *, weights: Sequence[float] | Mapping[Any, float] | None = None
 ) -> dict[str, pl.DataFrame]:
-    """Clear a window for `clear`, and return the tables `members` and `periods` in exact units."""
-    from gridpact.apps.api.runs import choose_scenario
+    """Clear a window for `clear`, and return the tables `members` and `periods`."""
     from gridpact.markets.microgrid.io.window_results import tabulate_members, tabulate_periods
     from gridpact.markets.microgrid.simulated.days import first_window
 
-    problems = []
-    if weights is not None and not _is_number_list(weights):
-        message = f"{reprlib.repr(weights)} is not a list of numbers; give one for each microgrid"
-        problems.append(Problem("weights", message))
+    problems = _check_weights(weights)
     try:
-        if hasattr(data, "columns"):
-            message = (
-                "is a data frame, but microgrids also have devices and prices; pass a dictionary "
-                "with the keys of a window file, as in `gridpact manual aeps22`"
-            )
-            raise InputError([Problem("data", message)])
-        check_types(data=(data, PATH | Mapping))
-        if isinstance(data, Mapping) and not _WINDOW_KEYS.isdisjoint(data):
-            content = json.dumps(data, skipkeys=True, default=_convert_for_json)
-            data = folder / "window"
-            data.write_text(content, encoding="utf-8")
-        scenario = choose_scenario(data, days=None, seed=None, market="microgrid")
+        scenario = _read_scenario(data)
         terms, bids = first_window(scenario)
     except InputError as error:
         raise InputError([*problems, *error.problems]) from None
     if problems:
         raise InputError(problems)
     ids = [member.participant_id for member in scenario.members]
-    cleared = clear_microgrids(terms, bids, None if weights is None else list(weights))
+    cleared = clear_microgrids(terms, bids, _order_weights(weights, ids))
     return {"members": tabulate_members(ids, cleared), "periods": tabulate_periods(ids, cleared)}
 
 
-def _is_number_list(value: Any) -> bool:
-    """Return whether a value is a list, tuple, array or series of numbers."""
-    is_ordered = isinstance(value, list | tuple) or len(getattr(value, "shape", ())) == 1
-    return is_ordered and all(isinstance(item, Real) for item in value)
+def _read_scenario(data: Any) -> Scenario:
+    from gridpact.apps.api.runs import choose_scenario
+    from gridpact.markets.microgrid.io.days import build_scenario
+    from gridpact.markets.microgrid.io.window import convert_window
+
+    if hasattr(data, "columns"):
+        message = (
+            "is a data frame, but microgrids also have devices and prices; pass a dictionary "
+            "with the keys of a window file, as in `gridpact manual aeps22`"
+        )
+        raise InputError([Problem("data", message)])
+    check_types(data=(data, PATH | Mapping))
+    if isinstance(data, Mapping) and not _WINDOW_KEYS.isdisjoint(data):
+        return build_scenario(convert_window(data, "window"), "window")
+    return choose_scenario(data, days=None, seed=None, market="microgrid")
 
 
-def _convert_for_json(value: Any) -> Any:
-    """Convert arrays, series and NumPy's numbers; the reader reports any other value as text."""
-    if isinstance(value, Mapping):
-        return dict(value)
-    if hasattr(value, "tolist"):
-        return value.tolist()
-    return value.to_list() if hasattr(value, "to_list") else str(value)
+def _check_weights(weights: Any) -> list[Problem]:
+    """Check that the weights are a dictionary, list, tuple, array or series of numbers."""
+    values = list(weights.values()) if isinstance(weights, Mapping) else weights
+    is_list = isinstance(values, list | tuple) or len(getattr(values, "shape", ())) == 1
+    if weights is None or (is_list and all(isinstance(item, Real) for item in values)):
+        return []
+    message = f"{reprlib.repr(weights)} is not a list of numbers; give one for each microgrid"
+    return [Problem("weights", message)]
+
+
+def _order_weights(weights: Any, ids: Sequence[str]) -> Any:
+    """Return labelled weights in the order of the ids, and other weights as they are."""
+    labelled = read_labels("weights", weights)
+    if labelled is None:
+        return weights
+    # A window's ids are texts in lower case, however they were written.
+    labels = [str(label).lower() for label in labelled]
+    if sorted(labels) == sorted(ids):
+        by_id = dict(zip(labels, labelled.values(), strict=True))
+        return [by_id[name] for name in ids]
+    if _has_default_index(weights):
+        return weights
+    faults = [f"{label!r} is no microgrid" for label in labels if label not in ids]
+    faults += [
+        f"{name!r} has {labels.count(name)} weights" for name in ids if labels.count(name) != 1
+    ]
+    message = f"{', '.join(faults[:3])}; give one weight for each of: {shown(', '.join(ids))}"
+    raise InputError([Problem("weights", message)])
+
+
+def _has_default_index(weights: Any) -> bool:
+    """Return whether a pandas series is merely numbered from 0, like a list."""
+    return not isinstance(weights, Mapping) and list(weights.index) == list(range(len(weights)))

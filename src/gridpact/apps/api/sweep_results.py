@@ -71,6 +71,13 @@ class SweepGains:
     fields: tuple[str, ...] = ()
     """The varied fields."""
 
+    def __repr__(self) -> str:
+        lines = [f"SweepGains of {self.name!r}, in {self.currency}, with the tables:"]
+        for name in ("runs", *TABLES):
+            table = getattr(self, name)
+            lines.append(f"  .{name}: {table.height:,} rows, {table.width} columns")
+        return "\n".join(lines)
+
     @property
     def warning(self) -> str:
         """Notes on settings, the grid, baselines, unmet needs and price bands; may be empty."""

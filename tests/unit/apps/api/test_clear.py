@@ -226,6 +226,65 @@ def test_weights_divide_the_surplus() -> None:
     assert (gains / gains.sum()).to_list() == pytest.approx([0.1, 0.2, 0.3, 0.4])
 
 
+def build_hour(**powers_kw: tuple[float, float]) -> dict[str, Any]:
+    """Return an hour without fee or devices, from each microgrid's load and generation."""
+    return {
+        "step_h": 1,
+        "retail_usd_per_kwh": [0.30],
+        "feed_in_usd_per_kwh": 0.10,
+        "network_fee_per_side_usd_per_kwh": 0,
+        "microgrids": [
+            {"id": name, "load_kw": [load], "renewable_kw": [sun]}
+            for name, (load, sun) in powers_kw.items()
+        ],
+    }
+
+
+@pytest.mark.parametrize(
+    "weights",
+    [{"farm": 1, "Mill": 3}, pd.Series({"farm": 1.0, "mill": 3.0}), pd.Series([3, 1]), [3, 1]],
+)
+def test_weights_are_matched_by_label(weights: Any) -> None:
+    members = clear("microgrid", build_hour(Mill=(100, 0), farm=(0, 100)), weights=weights)[
+        "members"
+    ]
+    assert members["gain"].to_list() == pytest.approx([15, 5])
+
+
+@pytest.mark.parametrize(
+    "weights",
+    [
+        {"mill": 1},
+        {"mill": 1, "farm": 1, "barn": 1},
+        {"mill": 1, "Mill": 2, "farm": 1},
+        pd.Series([1, 2], index=[1, 2]),
+        pd.Series([1, 2, 3], index=["mill", "farm", "mill"]),
+    ],
+)
+def test_weights_need_each_id_once(weights: Any) -> None:
+    hour = build_hour(mill=(100, 0), farm=(0, 100))
+    assert list_problems("microgrid", hour, weights=weights) == ["weights"]
+
+
+def test_bids_without_ids_take_no_labelled_weights() -> None:
+    window = gridpact.load_microgrids("aeps22")
+    with pytest.raises(InputError):
+        gridpact.clear_microgrids(window.terms, window.bids, pd.Series(1, index=window.ids))
+
+
+def test_a_free_network_carries_only_the_missing_energy() -> None:
+    hour = build_hour(a=(1, 9), b=(2, 0), c=(1, 2), d=(1, 1.5), e=(1, 8))
+    members = clear("microgrid", hour)["members"]
+    assert members["bought_kwh"].to_list() == pytest.approx([0, 2, 0, 0, 0], abs=1e-6)
+    assert members["gain"].sum() == pytest.approx(0.4)
+
+
+def test_a_misspelt_device_does_not_count_as_absent() -> None:
+    hour = build_hour(mill=(100, 0), farm=(0, 100))
+    hour["microgrids"][1]["battery"] = {"p_max_kw": 5}
+    assert list_problems("microgrid", hour) == ["window: microgrids[1].battery"]
+
+
 @pytest.mark.parametrize("name", ["aeps22", "rural-quarters"])
 def test_load_microgrids_takes_the_names_of_run(name: str) -> None:
     window = gridpact.load_microgrids(name)

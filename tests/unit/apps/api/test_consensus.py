@@ -1,6 +1,7 @@
 """`simulate_consensus` and `simulate_delegates`, against formulas and the studies."""
 
 import numpy as np
+import pandas as pd
 import polars as pl
 import pytest
 
@@ -182,3 +183,13 @@ def test_all_bad_arguments_of_delegates_are_listed(arguments):
     with pytest.raises(InputError) as caught:
         simulate_delegates(**arguments)
     assert [problem.where for problem in caught.value.problems] == list(arguments)
+
+
+def test_a_series_of_weights_keeps_its_labels_and_their_type() -> None:
+    weights = pd.Series({10: 1.0, 2: 9.0, 7: 1.0})
+    by_id = simulate_consensus("weighted-raft", weights, runs=3)
+    by_name = simulate_consensus("weighted-raft", {"c": 1, "a": 9, "b": 1}, runs=3)
+    assert by_id.drop("leader").equals(by_name.drop("leader"))
+    assert by_id["leader"].to_list() == [{"a": 2, "b": 7, "c": 10}[n] for n in by_name["leader"]]
+    with pytest.raises(InputError):
+        simulate_consensus("raft", pd.Series(1, index=[*"abca"]))

@@ -33,3 +33,9 @@ def test_top_level_names_are_those_of_their_modules(name: str) -> None:
 def test_unknown_names_raise_attribute_error() -> None:
     with pytest.raises(AttributeError, match="module 'gridpact' has no attribute 'walk'"):
         gridpact.walk  # type: ignore[attr-defined]  # noqa: B018
+
+
+def test_help_lists_the_functions_without_the_extras_of_the_office() -> None:
+    code = "import sys, gridpact; sys.modules['anyascii'] = None; help(gridpact)"
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert "simulate_consensus(" in done.stdout

@@ -113,3 +113,15 @@ def test_the_workbook_converts_only_money_prices_and_energy_and_csv_files_only_t
         "total_nano": "total_eur",
     }
     assert workbook == in_csv | {"sold_wh": "sold_kwh"}
+
+
+def test_a_summary_is_converted_by_its_metrics() -> None:
+    metrics = ["gain_mean_nano", "gini", "import_peak_w"]
+    summary = pl.DataFrame({"metric": metrics, "seeds": 2, "mean": [3e9, 0.5, 9.0], "low": 1e3})
+    converted = gridpact.convert_units(summary)
+    assert converted.rows() == [
+        ("gain_mean", 2, 3.0, 1e-6),
+        ("gini", 2, 0.5, 1e3),
+        ("import_peak_kw", 2, 0.009, 1.0),
+    ]
+    assert gridpact.convert_units(converted).equals(converted)

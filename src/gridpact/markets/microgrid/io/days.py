@@ -70,14 +70,14 @@ def microgrid_scenario(source: Path | None, days: int = 1) -> Scenario:
         InputError: the file cannot be read, or is invalid; all problems are listed.
     """
     if source is None or str(source) == "aeps22":
-        return _of_window(standin_window(), "aeps22", days, ())
+        return build_scenario(standin_window(), "aeps22", days)
     if str(source) == "rural-quarters":
         return rural_quarters(days)
     if str(source) == "rural-quarters-v1":
         return rural_quarters(days, "rural-day-v1")
     window = load_microgrids(source)
     digest = sha256(source.read_bytes()).hex()
-    return _of_window(window, source.stem.lower(), days, (f"{source.name} {digest}",))
+    return build_scenario(window, source.stem.lower(), days, (f"{source.name} {digest}",))
 
 
 def standin_window() -> MicrogridWindow:
@@ -87,7 +87,10 @@ def standin_window() -> MicrogridWindow:
         return load_microgrids(path)
 
 
-def _of_window(window: MicrogridWindow, name: str, days: int, sources: tuple[str, ...]) -> Scenario:
+def build_scenario(
+    window: MicrogridWindow, name: str, days: int = 1, sources: tuple[str, ...] = ()
+) -> Scenario:
+    """Build the scenario of a window, with its ids in lower case."""
     names = [microgrid_id.lower() for microgrid_id in window.ids]
     if len(set(names)) != len(names):
         message = "some ids differ only in letter case; rename them"

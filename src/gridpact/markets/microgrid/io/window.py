@@ -6,6 +6,7 @@ Numbers are parsed as decimals and rounded once. All problems are reported toget
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
@@ -38,6 +39,13 @@ END_PRICE = "end_price_usd_per_kwh"
 LOSS = "shortage_loss_usd_per_kwh"
 DIGITS_MAX = 40
 """Largest decimal exponent; the exact value of a larger number could exhaust the memory."""
+SERIES = ("load_kw", "green_demand_kw", "renewable_kw")
+CONTENTS = ("e_min_kwh", "e_max_kwh", "e_start_kwh", "e_end_min_kwh")
+NO_DEVICES = {
+    "turbine": dict.fromkeys(("a_usd_per_kw2h", "b_usd_per_kwh", "p_max_kw"), Decimal(0)),
+    "storage": dict.fromkeys(("p_max_kw", *CONTENTS), Decimal(0)),
+}
+NO_LOSSES = dict.fromkeys(("charge", "discharge"), Decimal(1))
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,16 +67,41 @@ def load_microgrids(path: Path) -> MicrogridWindow:
         InputError: the file cannot be read, or is invalid; all problems are listed.
     """
     try:
-        document = json.loads(
-            read_bytes(path, DATA_BYTES_MAX),
-            parse_float=Decimal,
-            parse_int=Decimal,
-            parse_constant=Decimal,
-        )
+        document = _parse_json(read_bytes(path, DATA_BYTES_MAX))
     except (OSError, ValueError, ArithmeticError, RecursionError) as error:
         message = f"cannot be read: {error}; give a JSON file"
         raise InputError([Problem(f"{path}", message)]) from error
-    reader = _Reader(path.name)
+    return _read_window(document, path.name)
+
+
+def convert_window(content: Mapping[str, Any], name: str) -> MicrogridWindow:
+    """Read a dictionary with the keys of a window file, whose lists may be arrays or series.
+
+    Raises:
+        InputError: all problems, at `name`.
+    """
+    try:
+        document = _parse_json(json.dumps(content, skipkeys=True, default=_convert_for_json))
+    except (ValueError, RecursionError) as error:
+        raise InputError([Problem(name, f"cannot be read: {error}; correct it")]) from error
+    return _read_window(document, name)
+
+
+def _parse_json(text: str | bytes) -> object:
+    return json.loads(text, parse_float=Decimal, parse_int=Decimal, parse_constant=Decimal)
+
+
+def _convert_for_json(value: Any) -> Any:
+    """Convert arrays, series and NumPy's numbers; the reader reports any other value as text."""
+    if isinstance(value, Mapping):
+        return dict(value)
+    if hasattr(value, "tolist"):
+        return value.tolist()
+    return value.to_list() if hasattr(value, "to_list") else str(value)
+
+
+def _read_window(document: object, name: str) -> MicrogridWindow:
+    reader = _Reader(name)
     window = reader.window(document)
     if reader.problems:
         raise InputError(reader.problems)
@@ -97,6 +130,12 @@ class _Reader:
                 f"{step} h is not a valid period length; allowed: above 0, up to 24; correct it",
             )
             step = Decimal(1)
+        listed = top.get("microgrids")
+        if not isinstance(listed, list) or not listed:
+            self.note("microgrids", "must be a list of at least one microgrid")
+            listed = []
+        if not any(isinstance(entry, dict) and "storage" in entry for entry in listed):
+            top.setdefault("storage_efficiency", NO_LOSSES)
         efficiency = self.table("storage_efficiency", top.get("storage_efficiency"))
         permille = [
             self.whole(f"storage_efficiency.{name}", efficiency, 1000, low=1, high=1000)
@@ -104,14 +143,10 @@ class _Reader:
         ]
         fee = self.whole("network_fee_per_side_usd_per_kwh", top, MICRO_PER_CURRENCY)
         end = self.whole(END_PRICE, top, MICRO_PER_CURRENCY) if END_PRICE in top else None
-        listed = top.get("microgrids")
-        if not isinstance(listed, list) or not listed:
-            self.note("microgrids", "must be a list of at least one microgrid")
-            listed = []
         ids, bids = [], []
         for number, entry in enumerate(listed):
             where = f"microgrids[{number}]"
-            table = self.table(where, entry)
+            table = self.add_defaults(where, self.table(where, entry), periods)
             ids.append(str(table.get("id", "")))
             if not ids[-1] or ids[-1] in ids[:-1]:
                 self.note(
@@ -124,6 +159,18 @@ class _Reader:
         terms = MicrogridTerms(retail, [feed_in] * periods, fee, end)
         return MicrogridWindow(tuple(ids), terms, tuple(bids))
 
+    def add_defaults(self, where: str, table: dict[str, Any], periods: int) -> dict[str, Any]:
+        """Add zeros for the devices and series that a microgrid lacks, unless a key is misspelt."""
+        defaults: dict[str, Any] = NO_DEVICES | dict.fromkeys(SERIES, [Decimal(0)] * periods)
+        if "green_demand_kw" not in table:
+            defaults[LOSS] = Decimal(0)
+        unknown = sorted(table.keys() - {*defaults, LOSS, "id", "lower_steps"})
+        missing = [key for key in defaults if key not in table]
+        if unknown and missing:  # A `battery` would otherwise count as no storage.
+            message = "is not a key of a microgrid; remove it, or rename it to one of: "
+            self.note(f"{where}.{unknown[0]}", message + ", ".join(missing))
+        return defaults | table
+
     def bid(
         self,
         where: str,
@@ -134,7 +181,7 @@ class _Reader:
     ) -> MicrogridBid:
         wh = step * WH_PER_KWH
         series = {}
-        for name in ("load_kw", "green_demand_kw", "renewable_kw"):
+        for name in SERIES:
             series[name] = self.whole_list(f"{where}.{name}", table, wh)
             if len(series[name]) != periods:
                 message = (
@@ -149,7 +196,7 @@ class _Reader:
             name: self.whole(
                 f"{where}.storage.{name}", storage, output, high=CONTENT_MAX_KWH * UWH_PER_KWH
             )
-            for name in ("e_min_kwh", "e_max_kwh", "e_start_kwh", "e_end_min_kwh")
+            for name in CONTENTS
         }
         low, high = content["e_min_kwh"], content["e_max_kwh"]
         if not (low <= content["e_start_kwh"] <= high and content["e_end_min_kwh"] <= high):

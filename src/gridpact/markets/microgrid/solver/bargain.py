@@ -18,7 +18,7 @@ from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms
 from gridpact.markets.microgrid.solver.model import programme_of
 from gridpact.markets.microgrid.solver.prices import pair_prices, proportional_flows
 from gridpact.markets.microgrid.solver.solution import Solution, scales
-from gridpact.markets.microgrid.solver.solve import solve_alone, solve_together
+from gridpact.markets.microgrid.solver.solve import minimise_trade, solve_alone, solve_together
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -38,7 +38,7 @@ class MicrogridClearing:
     alone: Solution
     """Stand-alone solution, the disagreement point."""
     together: Solution
-    """Joint solution; equal to `alone` if trade gains nothing."""
+    """Joint solution with the least trade; equal to `alone` if trade gains nothing."""
     weights: FloatArray
     """Each microgrid's share of the surplus, shape (M,); the shares sum to 1."""
     surplus: float
@@ -126,6 +126,8 @@ def clear_microgrids(
     price, energy = scales(programme)
     if surplus <= apart.slack + together.slack + SURPLUS_MIN * price * energy:
         surplus, together = 0.0, apart
+    else:
+        together = minimise_trade(programme, together)
     saved = apart.costs - together.costs
     return MicrogridClearing(
         alone=apart,

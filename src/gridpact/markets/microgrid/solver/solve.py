@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 
 from gridpact.core.model.microgrids import Column
 from gridpact.markets.microgrid.solver.model import Programme, forbid_trade
 from gridpact.markets.microgrid.solver.solution import (
+    GAP_MAX,
     Solution,
     SolveError,
+    columns_of,
     evaluate_solution,
     good_each,
     is_good,
+    scales,
 )
 from gridpact.markets.microgrid.solver.sparse import (
     Point,
@@ -25,6 +30,10 @@ GAP_LAST = 1e-7
 
 Near-zero costs exhaust double precision before that gap. Replicas still verify the certificate.
 """
+TIE = 1e-7
+"""Reduced cost, relative to the highest price, below which a variable does not affect the cost."""
+TRADE_SAVED_MIN = 1e-6
+"""Smallest reduction of trade, relative to the largest energy, that is not a solver's noise."""
 
 
 def solve_together(programme: Programme) -> Solution:
@@ -101,6 +110,30 @@ def _solve_with_fallback(programme: Programme) -> Solution:
     if is_good(programme, tightest, GAP_LAST):
         return tightest
     raise SolveError(attempts)
+
+
+def minimise_trade(programme: Programme, solution: Solution) -> Solution:
+    """Return the plan with the least trade among those that cost as much as an optimal one.
+
+    Without a network fee, a microgrid can buy energy at no cost only to export it. By complementary
+    slackness, optimal plans differ only in linear variables without a reduced cost, so all others
+    are fixed. The duals stay optimal. Ours: [AEPS22] does not choose among such plans.
+    """
+    price, energy = scales(programme)
+    reduced = programme.cost - columns_of(programme, solution.duals, solution.balance_duals)
+    is_free = (np.abs(reduced) <= TIE * price) & (programme.curvature == 0.0)
+    lower = np.where(is_free, programme.lower, solution.plan_kwh)
+    upper = np.where(is_free, programme.upper, solution.plan_kwh)
+    if not (upper > lower)[..., Column.SELL].any():
+        return solution
+    sales = np.zeros_like(programme.cost)
+    sales[..., Column.SELL] = 1.0
+    ties = replace(programme, cost=sales, curvature=np.zeros_like(sales), lower=lower, upper=upper)
+    plan = piqp_point(form_of(ties)).columns_kwh.reshape(sales.shape)
+    if not ((solution.plan_kwh - plan) * sales).sum() > TRADE_SAVED_MIN * energy:
+        return solution
+    least = _cancel_opposite_flows(programme, replace(solution, plan_kwh=plan))
+    return least if is_good(programme, least, max(GAP_MAX, 2 * solution.gap)) else solution
 
 
 def _cancel_opposite_flows(programme: Programme, solution: Solution) -> Solution:
