@@ -32,7 +32,8 @@ def test_import_close_backup_export_and_erasure_work_beside_the_node(tmp_path):
         assert "forgot Ben Kern" in run(
             "community", "forget", folder, "Ben Kern", "--accept", "erasure_final"
         )
-        assert "joins: Eva" in admit(folder, table.replace("Ben Kern", "Eva Lang"))
+        successor = TABLE.replace(f"{BEN};Verbrauch;;", f"{BEN};Verbrauch;10.12.2026;")
+        assert "joins: Eva" in admit(folder, successor.replace("Ben Kern", "Eva Lang"))
         assert "audit ok" in run("ledger", "audit", folder / "ledger")
     point = BEN.lower()
     assert point in json.dumps(json.loads((tmp_path / "ben.json").read_text("utf-8")))
