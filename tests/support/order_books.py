@@ -31,7 +31,7 @@ from gridpact.markets.auction.reference import match_plain
 Match: TypeAlias = Callable[[Orders, Orders, TieRule], Matching]
 Book: TypeAlias = tuple[Orders, Orders]
 ties = st.sampled_from(list(TieRule))
-COLUMNS = [field.name for field in fields(Orders) if field.name != "senders"]
+COLUMNS = [field.name for field in fields(Orders) if field.name not in {"senders", "book"}]
 """Names of the array fields of `Orders`."""
 
 

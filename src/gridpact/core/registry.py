@@ -63,6 +63,8 @@ class Listing(NamedTuple):
     """Market-specific part of reports: a `gridpact.simulation.reports.market.MarketReport`."""
     match: str = ""
     """Matching function, if the market has an order book: `(bids, offers, tie) -> Matching`."""
+    matches_many: bool = False
+    """Whether `match` takes the orders of many books at once, told apart by `Orders.book`."""
     settings: str = ""
     """Reader of its scenario keys: a `SettingsReader` of `simulation.scenario.market_settings`."""
     scenarios: str = ""
@@ -114,6 +116,7 @@ _BUILT_IN = {
         agent=_BOOK_AGENT,
         report="gridpact.markets.auction.report:AuctionReport",
         match="gridpact.markets.auction.matching:match",
+        matches_many=True,
     ),
     "uniform": Listing(
         "Uniform price: all trade at the price where supply meets demand",
@@ -123,6 +126,7 @@ _BUILT_IN = {
         agent=_BOOK_AGENT,
         report="gridpact.markets.uniform.report:UniformReport",
         match="gridpact.ledger.orderbook.uniform_price:match",
+        matches_many=True,
     ),
     "pay-as-bid": Listing(
         "Pay as bid: buyers pay the prices they bid",
@@ -132,6 +136,7 @@ _BUILT_IN = {
         agent=_BOOK_AGENT,
         report="gridpact.markets.pay_as_bid.report:PayAsBidReport",
         match="gridpact.markets.pay_as_bid.matching:match",
+        matches_many=True,
     ),
     "listing": Listing(
         "Listing: buyers choose from posted offers, one after the other",
@@ -141,6 +146,7 @@ _BUILT_IN = {
         agent=_BOOK_AGENT,
         report="gridpact.markets.listing.report:ListingReport",
         match="gridpact.markets.listing.matching:match",
+        matches_many=True,
         timed=True,
     ),
     "muda": Listing(
@@ -161,6 +167,7 @@ _BUILT_IN = {
         agent=_BOOK_AGENT,
         report="gridpact.markets.continuous.report:ContinuousReport",
         match="gridpact.markets.continuous.matching:match",
+        matches_many=True,
         gates=4,
         timed=True,
         lacks=Feature.TIES,

@@ -12,7 +12,7 @@ from gridpact.core.arguments import check_types
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import order_books
 from gridpact.ledger.orderbook.orders import Orders
-from gridpact.markets.order_book.book_clearing import check_tie, clear_books, list_trade_columns
+from gridpact.markets.order_book.book_clearing import check_tie, list_trade_columns, match_orders
 
 if TYPE_CHECKING:
     import polars as pl
@@ -91,7 +91,7 @@ def clear_auction(
     demand, supply = sides
     if problems or demand is None or supply is None:
         raise InputError(problems)
-    (cleared,) = clear_books([(demand, supply)], market, tie)
+    cleared = match_orders(demand, supply, market, tie)
     return Clearing(
         trades=pl.DataFrame(list_trade_columns(cleared.trades)),
         reference_price_micro_per_kwh=cleared.reference_price_micro_per_kwh,

@@ -7,46 +7,85 @@ import reprlib
 import warnings
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from numbers import Real
+from typing import TYPE_CHECKING, Any, Literal, overload
 
 from gridpact.apps.api.bilateral import clear_contracts
-from gridpact.apps.api.frame_files import locate_table, use_python_names
+from gridpact.apps.api.frame_files import use_python_names
 from gridpact.apps.api.microgrids import clear_window
 from gridpact.apps.api.units import convert_units
 from gridpact.core.errors import InputError, Problem, SettingWarning
-from gridpact.core.registry import order_books
+from gridpact.core.model import SlotTariff
+from gridpact.core.registry import BUILT_IN_ORDER_BOOKS, order_books
 from gridpact.core.scratch import scratch_folder
-from gridpact.markets.order_book.file_clearing import (
-    clear_order_file,
-    list_prices,
+from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX
+from gridpact.core.user_functions import name_market, takes_totals, using_rule
+from gridpact.markets.order_book.io import explain_cents
+from gridpact.markets.order_book.result_tables import (
     tabulate_slots,
     tabulate_trades,
+    tabulate_unmatched,
 )
-from gridpact.markets.order_book.io import explain_cents
+from gridpact.markets.order_book.table_clearing import clear_table
 
 if TYPE_CHECKING:
-    from pathlib import Path
+    from collections.abc import Mapping, Sequence
 
     import polars as pl
 
 
-def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
+@overload
+def clear(
+    market: Literal["bilateral"],
+    data: Any,
+    *,
+    readings: Any,
+    retail: float,
+    feed_in: float,
+    network_fee: float = ...,
+    split: str = ...,
+    penalties: str = ...,
+    contract_minutes: int | None = ...,
+    time_zone: str | None = ...,
+) -> dict[str, pl.DataFrame]: ...
+@overload
+def clear(
+    market: Literal["microgrid"],
+    data: Any,
+    *,
+    weights: Sequence[float] | Mapping[Any, float] | None = ...,
+) -> dict[str, pl.DataFrame]: ...
+@overload
+def clear(
+    market: str | Callable[..., Any],
+    data: Any,
+    *,
+    tie: Literal["pro_rata", "time"] = ...,
+    time_zone: str | None = ...,
+    retail: float | None = ...,
+    feed_in: float | None = ...,
+) -> dict[str, pl.DataFrame]: ...
+def clear(market: str | Callable[..., Any], data: Any, **options: Any) -> dict[str, pl.DataFrame]:
     """Clear orders, contracts or microgrids once, as `gridpact market clear` does.
 
     Orders, contracts and readings are each a path, or a polars or pandas frame with the file's
-    columns. A frame's floats are rounded to whole Wh and millionths. A problem in a frame's
-    second row is reported at `orders:3`, because the header counts as line 1.
+    columns. A named index counts as columns, and floats are rounded to whole Wh and millionths.
 
     Results are in kWh and currency. Money is positive when received, except for costs and payments.
 
     **An order book** takes orders, and clears each slot separately. Its option `tie` is the rule
-    for equal prices: `pro_rata` (the default) or `time`.
+    for equal prices: `pro_rata` (the default) or `time`. `time_zone` is the zone of slots without
+    one, by default UTC. A pricing rule that takes an `OrderBook` also needs the options `retail`
+    and `feed_in`, with prices per kWh. Ids and slots come back in their own type.
 
     - `trades` has `slot`, `seller`, `buyer`, `seller_order`, `buyer_order`, `stage`,
       `energy_kwh`, `price_per_kwh` and `payment`.
     - `slots` has `slot`, the numbers of `bids`, `offers` and `trades`, `traded_kwh`,
-      `second_stage_kwh`, `reference_price_per_kwh`, `remaining_bid_kwh`, `remaining_offer_kwh`
-      and `turnover`.
+      `second_stage_kwh`, `reference_price_per_kwh`, `remaining_bid_kwh`, `remaining_offer_kwh`,
+      `turnover` and `empty_orders`, the number of skipped orders without energy.
+    - `unmatched` has the orders with their remaining energy, and can be cleared again: `order_id`,
+      `participant`, `slot`, `side`, `price_per_kwh`, `energy_kwh`, and `limit_per_kwh` and
+      `submitted_ms` if the orders have them.
 
     **`bilateral`** settles contracts against meter readings. It needs the options `readings`,
     `retail` and `feed_in`, with prices per kWh. The options `network_fee`, `split`, `penalties`,
@@ -67,7 +106,7 @@ def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
 
     Args:
         market: `auction`, `uniform`, `pay-as-bid`, `listing`, `muda`, `continuous`, a plugin's
-            order book, `bilateral` or `microgrid`.
+            order book, a pricing rule or matching function, `bilateral` or `microgrid`.
         data: the orders, contracts or microgrids.
         options: the options of the market.
     Returns:
@@ -82,35 +121,45 @@ def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
     >>> import gridpact
     >>> gridpact.clear("auction", "orders.csv")["trades"]  # doctest: +SKIP
     """
-    functions: dict[str, Callable[..., dict[str, pl.DataFrame]]] = {
-        name: partial(_clear_orders, name) for name in order_books()
-    }
-    functions |= {"bilateral": clear_contracts, "microgrid": clear_window}
-    if market not in list(functions):  # The value may have no hash.
-        message = f"{reprlib.repr(market)} is not one of: {', '.join(functions)}"
-        raise InputError([Problem("market", message)])
-    required = _list_options(functions[market])
+    function = _choose_function(market)
+    name = market if isinstance(market, str) else "a market rule"
+    required = _list_options(function)
     problems = [
-        Problem(name, f"is not an option of {market}; allowed: {', '.join(required)}")
-        for name in options
-        if name not in required
+        Problem(option, f"is not an option of {name}; allowed: {', '.join(required)}")
+        for option in options
+        if option not in required
     ]
-    missing = [
-        name for name, is_required in required.items() if is_required and name not in options
+    problems += [
+        Problem(option, f"is missing, and {name} needs it; pass it")
+        for option, is_required in required.items()
+        if is_required and option not in options
     ]
-    problems += [Problem(name, f"is missing, and {market} needs it; pass it") for name in missing]
-    if missing:
-        raise InputError(problems)
-    known = {name: value for name, value in options.items() if name in required}
-    try:
-        with scratch_folder() as folder, use_python_names(*required):
-            arguments = [data] if market == "microgrid" else [data, folder]
-            tables = functions[market](*arguments, **known)
-    except InputError as error:
-        raise InputError([*problems, *error.problems]) from None
     if problems:
         raise InputError(problems)
+    if market == "bilateral":
+        with scratch_folder() as folder, use_python_names(*required):
+            tables = function(data, folder, **options)
+    else:
+        tables = function(data, **options)
     return {name: convert_units(table) for name, table in tables.items()}
+
+
+def _choose_function(market: str | Callable[..., Any]) -> Callable[..., dict[str, pl.DataFrame]]:
+    """Return the function that clears a market's data."""
+    if callable(market):
+        if takes_totals(market):
+            message = "prices metered totals, which orders do not have; pass it to gridpact.run"
+            raise InputError([Problem("market", message)])
+        return partial(_clear_by_rule, name_market(market), market)
+    functions: dict[str, Callable[..., dict[str, pl.DataFrame]]] = {
+        name: partial(_clear_by_rule, name, None) for name in order_books()
+    }
+    functions |= {name: partial(_clear_orders, name, None) for name in BUILT_IN_ORDER_BOOKS}
+    functions |= {"bilateral": clear_contracts, "microgrid": clear_window}
+    if market not in list(functions):  # The value may have no hash.
+        message = f"{reprlib.repr(market)} is not a function or one of: {', '.join(functions)}"
+        raise InputError([Problem("market", message)])
+    return functions[market]
 
 
 def _list_options(function: Callable[..., object]) -> dict[str, bool]:
@@ -123,10 +172,51 @@ def _list_options(function: Callable[..., object]) -> dict[str, bool]:
 
 
 def _clear_orders(
-    market: str, data: Any, folder: Path, *, tie: str = "pro_rata"
+    market: str,
+    tariff: SlotTariff | None,
+    data: Any,
+    *,
+    tie: str = "pro_rata",
+    time_zone: str | None = None,
 ) -> dict[str, pl.DataFrame]:
-    file = locate_table(data, folder, "orders")
-    cleared = clear_order_file(file, market, tie)
-    if doubt := explain_cents(file, list_prices(cleared)):
-        warnings.warn(doubt, SettingWarning, stacklevel=3)
-    return {"trades": tabulate_trades(cleared), "slots": tabulate_slots(cleared)}
+    table, matching = clear_table(data, market, tie, time_zone, tariff=tariff)
+    if doubt := explain_cents(table.name, table.highest_micro_per_kwh):
+        depth = 3 if market in BUILT_IN_ORDER_BOOKS else 4  # the caller of `clear`
+        warnings.warn(doubt, SettingWarning, stacklevel=depth)
+    return {
+        "trades": tabulate_trades(table, matching),
+        "slots": tabulate_slots(table, matching),
+        "unmatched": tabulate_unmatched(table, matching),
+    }
+
+
+def _clear_by_rule(
+    market: str,
+    rule: Callable[..., Any] | None,
+    data: Any,
+    *,
+    tie: str = "pro_rata",
+    time_zone: str | None = None,
+    retail: float | None = None,
+    feed_in: float | None = None,
+) -> dict[str, pl.DataFrame]:
+    """Clear orders by a user's function, or by a plug-in if `rule` is None."""
+    tariff = None
+    if retail is not None or feed_in is not None:
+        prices = _convert_prices(retail=retail, feed_in=feed_in)
+        tariff = SlotTariff(prices["retail"], prices["feed_in"], 0, "file", "")
+    with using_rule(rule):
+        return _clear_orders(market, tariff, data, tie=tie, time_zone=time_zone)
+
+
+def _convert_prices(**prices: Any) -> dict[str, int]:
+    """Convert prices per kWh to millionths."""
+    highest = QUANTITY_MAX // MICRO_PER_CURRENCY
+    problems = [
+        Problem(name, f"{reprlib.repr(price)} is not a price; give up to {highest} per kWh")
+        for name, price in prices.items()
+        if not (isinstance(price, Real) and abs(float(price)) <= highest)
+    ]
+    if problems:
+        raise InputError(problems)
+    return {name: round(price * MICRO_PER_CURRENCY) for name, price in prices.items()}

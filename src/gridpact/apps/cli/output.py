@@ -9,7 +9,7 @@ import re
 import shlex
 import shutil
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
@@ -67,11 +67,11 @@ def print_rows(rows: Sequence[Sequence[str]]) -> None:
         sys.stdout.write("  ".join(cells) + "\n")
 
 
-def warn_of_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> None:
+def warn_of_cents(file: Path, highest_micro_per_kwh: int) -> None:
     """Warn on stderr if the prices of an order file look like cents."""
     from gridpact.markets.order_book.io import explain_cents
 
-    if doubt := explain_cents(file, prices_micro_per_kwh):
+    if doubt := explain_cents(file.name, highest_micro_per_kwh):
         sys.stderr.write(f"! {doubt}\n")
 
 

@@ -63,6 +63,8 @@ class Columns:
         """Factor from each selected quantity's unit to the internal one, by key."""
         self.zones: dict[str, str] = {}
         """Time zone of each selected column whose type has one, by key."""
+        self.has_fault = np.zeros(0, np.bool_)
+        """Whether a fault has been reported in each row."""
         self._frame = pl.DataFrame()
         self._positions = pl.Series()
         """Each row's line in the file, or its position in the frame."""
@@ -130,6 +132,7 @@ class Columns:
                 pl.col(str(index)).str.strip_chars().replace("", None).alias(key)
                 for index, key in enumerate(self.names)
             )
+            self.has_fault = np.zeros(len(self), np.bool_)
             return
         unconverted = dict(self._unconverted)
         columns = []
@@ -140,6 +143,7 @@ class Columns:
                 self.zones[key] = zone
         self._frame = pl.DataFrame(columns)
         self._positions = pl.int_range(len(self), eager=True)
+        self.has_fault = np.zeros(len(self), np.bool_)
         if all(column.has_nulls() for column in columns):
             self.keep(self._frame.select(pl.any_horizontal(pl.all().is_not_null())).to_series())
 
@@ -157,6 +161,9 @@ class Columns:
 
     def keep(self, mask: pl.Series | NDArray[np.bool_]) -> None:
         """Drop all rows outside a mask. The others keep their lines and labels."""
+        if mask.all():
+            return
+        self.has_fault = self.has_fault[np.asarray(mask)]
         self._frame = self._frame.filter(pl.Series(mask))
         self._positions = self._positions.filter(pl.Series(mask))
 
@@ -193,6 +200,7 @@ class Columns:
         if not mask.any():
             return
         rows = pl.Series(mask).arg_true()
+        self.has_fault[rows.to_numpy()] = True
         if self.file:
             for row in rows:
                 self._log.note(self._positions[row], describe(row))

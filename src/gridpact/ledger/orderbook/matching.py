@@ -6,7 +6,7 @@ Trades are returned as parallel integer arrays. Each market determines their set
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -96,6 +96,18 @@ class Matching:
         sums = self.trades.price_sum_micro_per_kwh[self.trades.stage == 1]
         return int(sums.sum()) // (2 * len(sums)) if len(sums) else None
 
+    def list_reference_prices(self, bid_book: IntArray, count: int) -> IntArray:
+        """Return the reference price of each of `count` books, or -1 for one without a trade."""
+        is_first = self.trades.stage == 1
+        book = bid_book[self.trades.bid[is_first]]
+        sums = sum_by_book(self.trades.price_sum_micro_per_kwh[is_first], book, count)
+        trades = np.bincount(book, minlength=count)
+        return np.where(trades > 0, sums // np.maximum(2 * trades, 1), -1)
+
+    def with_trades(self, trades: Trades) -> Matching:
+        """Return the same fills with other pairs or prices."""
+        return Matching(trades, self.remaining_offer_wh, self.remaining_bid_wh)
+
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Matching):
             return NotImplemented
@@ -106,6 +118,13 @@ class Matching:
         )
 
     __hash__ = None  # type: ignore[assignment]  # arrays can change
+
+
+def sum_by_book(values: IntArray, book: IntArray, count: int) -> IntArray:
+    """Return the sum of the values of each of `count` books."""
+    sums = np.zeros(count, np.int64)
+    np.add.at(sums, book, values)
+    return sums
 
 
 def match_quotes(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
@@ -133,7 +152,7 @@ def match_quotes(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     """
     matching = _match(bids, offers, tie, by_turn=False)
     # No matched offer is above any matched bid, so any re-pairing among them is valid.
-    return replace(matching, trades=match_preferences(bids, offers, matching.trades))
+    return matching.with_trades(match_preferences(bids, offers, matching.trades))
 
 
 def match_by_turn(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
@@ -145,7 +164,7 @@ def match_by_turn(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     """
     matching = _match(bids, offers, tie, by_turn=True)
     posted = offers.price_micro_per_kwh[matching.trades.offer]
-    return replace(matching, trades=match_preferences(bids, offers, matching.trades, posted))
+    return matching.with_trades(match_preferences(bids, offers, matching.trades, posted))
 
 
 def match_preferences(
@@ -191,10 +210,11 @@ def match_preferences(
 def _match(bids: Orders, offers: Orders, tie: TieRule, *, by_turn: bool) -> Matching:
     # Not `len`, which fails on a malformed column before either path can report it.
     size = np.size(bids.price_micro_per_kwh) + np.size(offers.price_micro_per_kwh)
-    if should_compile(size, COMPILED_ORDERS_MIN):
+    books = None if bids.book is None or offers.book is None else (bids.book, offers.book)
+    if books is None and should_compile(size, COMPILED_ORDERS_MIN):
         return _match_compiled(bids, offers, tie, by_turn=by_turn)
     trades, offer_left, bid_left = merit_order.match(
-        *check_books(bids, offers), tie, by_turn=by_turn
+        *check_books(bids, offers), tie, by_turn=by_turn, books=books
     )
     return Matching(Trades(np.ones(len(trades[0]), np.int64), *trades), offer_left, bid_left)
 

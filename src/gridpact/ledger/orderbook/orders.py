@@ -76,6 +76,9 @@ class Orders:
     """Position of the order's id among all ids: unique in a side, the smaller id first."""
     senders: Senders | None = None
     """Senders of the orders; if None, each order counts as a different member's."""
+    book: IntArray | None = None
+    """Number of each order's book, from 0, to match many books in one pass; None for one book.
+    Either both sides have it or neither, and such orders have no `senders`."""
 
     @classmethod
     def of(

@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.orderbook.matching import Matching, match_quotes
 from gridpact.ledger.orderbook.orders import Orders
 
 if TYPE_CHECKING:
     from gridpact.core.model import TieRule
+    from gridpact.core.quantize import IntArray
 
 
 def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
@@ -36,12 +38,21 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     all the rest.
     """
     matching = match_quotes(bids, offers, tie)
-    price = clearing_price(bids, offers, matching)
-    if price is None:
-        return matching
     trades = matching.trades
-    price_sums = np.full(len(trades), 2 * price, np.int64)
-    return replace(matching, trades=replace(trades, price_sum_micro_per_kwh=price_sums))
+    if not len(trades):
+        return matching
+    if bids.book is None or offers.book is None:
+        prices = np.full(len(trades), clearing_price(bids, offers, matching), np.int64)
+    else:
+        lower, upper = _list_bounds(bids, offers, matching)
+        books = _list_bounds(bids, offers, matching, (bids.book, offers.book))
+        count = 1 + max(int(bids.book.max()), int(offers.book.max()))
+        # A book with trades has both bounds, so these initial values never count.
+        lowest, highest = np.zeros(count, np.int64), np.full(count, QUANTITY_MAX, np.int64)
+        np.maximum.at(lowest, books[0], lower)
+        np.minimum.at(highest, books[1], upper)
+        prices = ((lowest + highest) // 2)[bids.book[trades.bid]]
+    return matching.with_trades(replace(trades, price_sum_micro_per_kwh=2 * prices))
 
 
 def clearing_price(bids: Orders, offers: Orders, matching: Matching) -> int | None:
@@ -49,20 +60,24 @@ def clearing_price(bids: Orders, offers: Orders, matching: Matching) -> int | No
 
     If one side is empty, the only bound is returned; an empty book gives None.
     """
-    sold = matching.remaining_offer_wh < offers.energy_wh
-    bought = matching.remaining_bid_wh < bids.energy_wh
-    lower = np.concatenate(
-        (bids.price_micro_per_kwh[matching.remaining_bid_wh > 0], offers.price_micro_per_kwh[sold])
-    )
-    upper = np.concatenate(
-        (
-            offers.price_micro_per_kwh[matching.remaining_offer_wh > 0],
-            bids.price_micro_per_kwh[bought],
-        )
-    )
+    lower, upper = _list_bounds(bids, offers, matching)
     ends = []
     if len(lower):
         ends.append(int(lower.max()))
     if len(upper):
         ends.append(int(upper.min()))
     return sum(ends) // len(ends) if ends else None
+
+
+def _list_bounds(
+    bids: Orders,
+    offers: Orders,
+    matching: Matching,
+    columns: tuple[IntArray, IntArray] | None = None,
+) -> tuple[IntArray, IntArray]:
+    """Return the quotes that bound the price from below and above, or their other `columns`."""
+    of_bids, of_offers = columns or (bids.price_micro_per_kwh, offers.price_micro_per_kwh)
+    bid_left, offer_left = matching.remaining_bid_wh, matching.remaining_offer_wh
+    lower = np.concatenate((of_bids[bid_left > 0], of_offers[offer_left < offers.energy_wh]))
+    upper = np.concatenate((of_offers[offer_left > 0], of_bids[bid_left < bids.energy_wh]))
+    return lower, upper

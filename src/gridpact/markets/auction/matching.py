@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 import numpy as np
 
+from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.orderbook.matching import Matching, Trades, match_quotes
 from gridpact.ledger.orderbook.orders import Orders, ValidOrders
 
 if TYPE_CHECKING:
     from gridpact.core.model import TieRule
     from gridpact.core.quantize import IntArray
+
+    Quotes: TypeAlias = int | IntArray
 
 
 SECOND_STAGE = 2
@@ -36,17 +39,17 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     `Matching`. It is reported even if one side has no energy left.
     """
     first = match_quotes(bids, offers, tie)
-    reference = first.reference_price_micro_per_kwh
-    if reference is None:
+    if not len(first.trades):
         return first
+    bid_quote, offer_quote = _find_quotes(bids, offers, first)
     bid_left, offer_left = first.remaining_bid_wh, first.remaining_offer_wh
-    bid_rows = np.flatnonzero((bid_left > 0) & (bids.limit_micro_per_kwh >= reference))
-    offer_rows = np.flatnonzero((offer_left > 0) & (offers.limit_micro_per_kwh <= reference))
+    bid_rows = np.flatnonzero((bid_left > 0) & (bids.limit_micro_per_kwh >= bid_quote))
+    offer_rows = np.flatnonzero((offer_left > 0) & (offers.limit_micro_per_kwh <= offer_quote))
     if not (len(bid_rows) and len(offer_rows)):
         return first
     second = match_quotes(
-        _requote(bids, bid_rows, bid_left, reference),
-        _requote(offers, offer_rows, offer_left, reference),
+        _requote(bids, bid_rows, bid_left, bid_quote),
+        _requote(offers, offer_rows, offer_left, offer_quote),
         tie,
     )
     bid_left[bid_rows] = second.remaining_bid_wh
@@ -61,9 +64,23 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     return Matching(first.trades.followed_by(Trades(*trades)), offer_left, bid_left)
 
 
-def _requote(orders: Orders, rows: IntArray, left: IntArray, price: int) -> Orders:
-    """Return the selected orders with their remaining energy, all quoted at one price."""
-    quotes = np.full(len(rows), price, np.int64)
+def _find_quotes(bids: Orders, offers: Orders, first: Matching) -> tuple[Quotes, Quotes]:
+    """Return the second stage's price for the bids and for the offers, by order if books differ."""
+    if bids.book is None or offers.book is None:
+        reference = first.reference_price_micro_per_kwh or 0
+        return reference, reference
+    count = 1 + max(int(bids.book.max()), int(offers.book.max()))
+    references = first.list_reference_prices(bids.book, count)
+    # A book without a reference price has no second stage, so its quotes are beyond every limit.
+    return np.where(references < 0, QUANTITY_MAX + 1, references)[bids.book], references[
+        offers.book
+    ]
+
+
+def _requote(orders: Orders, rows: IntArray, left: IntArray, price: Quotes) -> Orders:
+    """Return the selected orders with their remaining energy, at the second stage's price."""
+    quotes = np.full(len(rows), price, np.int64) if isinstance(price, int) else price[rows]
     senders = orders.senders.at(rows) if orders.senders is not None else None
+    book = orders.book[rows] if orders.book is not None else None
     columns = quotes, left[rows], quotes, orders.submitted_ms[rows], orders.rank[rows]
-    return ValidOrders(*columns, senders)  # The first stage has checked them.
+    return ValidOrders(*columns, senders, book)  # The first stage has checked them.

@@ -13,8 +13,6 @@ from gridpact.core.model import TieRule
 from gridpact.core.registry import MARKETS, load
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from gridpact.core.quantize import IntArray
     from gridpact.ledger.orderbook.matching import Matching, Trades
     from gridpact.ledger.orderbook.orders import Orders
@@ -29,10 +27,10 @@ def check_tie(argument: str, tie: str) -> list[Problem]:
     return [Problem(argument, f"{tie!r} is not one of: {', '.join(TIES)}")]
 
 
-def clear_books(books: Iterable[tuple[Orders, Orders]], market: str, tie: str) -> list[Matching]:
-    """Match the bids and offers of each book separately, by the rule of an order-book market."""
-    match = load(MARKETS[market].match)
-    return [match(bids, offers, TIES[tie]) for bids, offers in books]
+def match_orders(bids: Orders, offers: Orders, market: str, tie: str) -> Matching:
+    """Match bids and offers by the rule of an order-book market."""
+    matching: Matching = load(MARKETS[market].match)(bids, offers, TIES[tie])
+    return matching
 
 
 def list_trade_columns(trades: Trades) -> dict[str, IntArray]:

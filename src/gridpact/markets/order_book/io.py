@@ -1,131 +1,214 @@
-"""Reading order files and writing the cleared trades.
+"""Reading a table of orders, from a file or a data frame, into the order books of its slots.
 
-Order files have the columns `order_id,participant,slot,side,price_micro_per_kwh,energy_wh` and
-optionally `limit_micro_per_kwh` and `submitted_ms`, in any order and case. The columns `price`,
-`limit` and `energy_kwh` are alternatives in currency and kWh. Extra text columns are ignored. All
-problems of a file are reported together, with file and line.
+The columns are `participant,slot,side,price_micro_per_kwh,energy_wh` and optionally `order_id`,
+`limit_micro_per_kwh` and `submitted_ms`, in any order and case. The columns `price`, `limit` and
+`energy_kwh` are alternatives in currency and kWh. All problems are reported together.
 """
 
 from __future__ import annotations
 
-import csv
-import io
-from collections import defaultdict
-from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, tzinfo
 from decimal import Decimal
-from operator import itemgetter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from gridpact.core.errors import InputError, closest, shown
-from gridpact.core.model import PlacedOrder, Side
-from gridpact.core.output_files import write_output
-from gridpact.core.spreadsheets import cell_text
+import numpy as np
+import polars as pl
+
+from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.model import Side
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import INT64_MAX, MICRO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
+from gridpact.energy.tables.column_values import (
+    choose_zone,
+    rank_ids,
+    read_ids,
+    read_instants,
+    read_integers,
+)
+from gridpact.energy.tables.columns import Columns
+from gridpact.energy.tables.dictionary_text import split_distinct
 from gridpact.energy.tables.fixed_point import whole_number
-from gridpact.energy.tables.problems import ProblemLog
-from gridpact.energy.tables.reader import open_table
-from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
-from gridpact.ledger.orderbook.matching import Matching
-from gridpact.ledger.orderbook.orders import Orders, Senders
+from gridpact.energy.tables.timestamps import looks_like_a_time
+from gridpact.ledger.orderbook.orders import Orders, ValidOrders
 from gridpact.simulation.scenario.tariffs import LOWEST_RETAIL_MICRO_PER_KWH
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
-    from pathlib import Path
+    from gridpact.core.quantize import IntArray
+    from gridpact.ledger.orderbook.orders import BoolArray
 
-    import polars as pl
-
-NAMES = ("order_id", "participant", "slot", "side")
 ENERGY = {"energy_wh": 1, "energy_kwh": WH_PER_KWH}
 PRICE = {"price_micro_per_kwh": 1, "price": MICRO_PER_CURRENCY, "price_per_kwh": MICRO_PER_CURRENCY}
 LIMIT = {"limit_micro_per_kwh": 1, "limit": MICRO_PER_CURRENCY, "limit_per_kwh": MICRO_PER_CURRENCY}
-OPTIONAL = {"limit": LIMIT, "submitted": {"submitted_ms": 1}}
-"""Optional columns; the limit defaults to the order's price, and the time to 0."""
 SIDES = {"bid": Side.BID, "offer": Side.OFFER}
-TRADE_COLUMNS = (
-    "trade_id",
-    "stage",
-    "seller_order",
-    "buyer_order",
-    "energy_wh",
-    "price_sum_micro_per_kwh",
-    "payment_nano",
-)
+_NAMES = ("participant", "slot", "side")
+_QUANTITIES = range(QUANTITY_MAX + 1)
 
 
 @dataclass(frozen=True, slots=True)
-class SlotBook:
-    """All orders of one delivery slot. Row i of `bids` has the id `bid_ids[i]`, and so on."""
+class OrderTable:
+    """The orders of all slots, sorted by slot and id, with the labels from their table."""
 
-    slot: str
-    """The slot's number, or its start time as `2024-06-01T12:00:00Z`."""
-    bid_ids: tuple[str, ...]
-    bid_participants: tuple[str, ...]
+    name: str
+    """The file or argument, for messages."""
+    slots: pl.Series
+    """Each slot as the table has it, earliest first. An order's `book` is an index into it."""
+    slot_numbers: IntArray
+    """Each slot's number, or its start in Unix seconds."""
+    in_time: bool
+    """Whether slots are times rather than numbers."""
+    empty_orders: IntArray
+    """Number of each slot's orders without energy, which are skipped."""
+    labels: pl.DataFrame
+    """`order_id`, `participant`, `book`, and the optional columns that the table has. An order's
+    `rank` is its row here."""
     bids: Orders
-    offer_ids: tuple[str, ...]
-    offer_participants: tuple[str, ...]
     offers: Orders
 
+    @property
+    def highest_micro_per_kwh(self) -> int:
+        """The highest price of any order; 0 without orders."""
+        return max(int(s.price_micro_per_kwh.max(initial=0)) for s in (self.bids, self.offers))
 
-@dataclass(frozen=True, slots=True)
-class OrderFile:
-    """The order books of one file."""
+    def list_books(self, side: Orders) -> IntArray:
+        """Return the index of each order's slot, for the bids or the offers."""
+        return self.labels["book"].to_numpy()[side.rank]
 
-    books: tuple[SlotBook, ...]
-    """One book per slot, earliest first; never empty. Each side is sorted by id as text."""
+    def name_slots(self) -> list[str]:
+        """Return each slot's number, or its start as `2024-06-01T12:00:00Z`."""
+        return [slot_name(slot, in_time=self.in_time) for slot in self.slot_numbers.tolist()]
 
 
-def read_orders(path: Path) -> OrderFile:
-    """Read an order file.
+def read_orders(
+    data: Any, time_zone: str | None = None, zone_argument: str = "time_zone"
+) -> OrderTable:
+    """Read a file or frame of orders.
+
+    Args:
+        time_zone: the zone of slots without their own; by default UTC.
+        zone_argument: the name of that argument or flag in messages.
 
     Raises:
-        InputError: everything that is wrong with the file, by line.
+        InputError: everything that is wrong with the table.
     """
-    table = open_table(path, known_columns=NAMES)
-    columns = number_columns(table, NAMES, {"price": PRICE, "energy": ENERGY}, OPTIONAL)
-    problem_log = ProblemLog(path.name, table.row_term)
-    known = [*NAMES, *(name for name, _ in columns.values())]
-    known_indexes = {table.column_index(name) for name in known}
-    others = [name for index, name in enumerate(table.header) if index not in known_indexes]
-    frame = filled_rows(table, [*known, *others], problem_log)
-    _check_others(frame, others, len(known), problem_log)
-    rows = _Rows(problem_log, columns)
-    for line, *fields in frame.iter_rows():
-        rows.take(line, dict(zip((*NAMES, *columns), map(str.strip, fields), strict=False)))
-    if not frame.height and not problem_log.count:
-        problem_log.note_file("has no orders below the header; add one line per order")
-    if problem_log.count:
-        raise InputError(problem_log.problems())
-    return OrderFile(
-        tuple(
-            _book(slot_name(slot, in_time=rows.in_time), orders)
-            for slot, orders in sorted(rows.orders.items())
-        )
+    table = Columns(data, "orders", ("order_id", *_NAMES)).select(
+        {**{name: (name,) for name in _NAMES}, "price": PRICE, "energy": ENERGY},
+        {"order_id": ("order_id",), "limit": LIMIT, "submitted": {"submitted_ms": 1}},
+    )
+    if not len(table):
+        table.check()
+        raise InputError([Problem(table.name, "has no orders below the header; add one row each")])
+    slots, numbers, in_time = _read_slots(table, choose_zone(zone_argument, time_zone, table))
+    slot_numbers, firsts, book = np.unique(numbers, return_index=True, return_inverse=True)
+    remedy = "1.5 kWh is 1500 Wh" if table.factors["energy"] == 1 else "correct it"
+    energy_wh = read_integers(table, "energy", _QUANTITIES, remedy)
+    # An order without energy may lack a side and a price too.
+    is_kept = (energy_wh > 0) | table.has_fault
+    rows = np.flatnonzero(is_kept)
+    empty_orders = np.bincount(book[~is_kept], minlength=len(firsts))
+    table.keep(is_kept)
+    book, energy_wh = book[rows], energy_wh[rows]
+
+    ids = read_ids(table, "order_id") if "order_id" in table else pl.Series(rows)
+    ranks = _rank_orders(table, ids)
+    labels = {"order_id": ids, "participant": read_ids(table, "participant"), "book": book}
+    is_bid = _read_sides(table)
+    price, limit = _read_prices(table, is_bid)
+    remedy = "give milliseconds since 1970-01-01 UTC, or nothing"
+    submitted_ms = read_integers(table, "submitted", range(INT64_MAX + 1), remedy, default=0)
+    table.check()
+    if "limit" in table:
+        labels["limit_micro_per_kwh"] = pl.Series(limit).set(table["limit"].is_null(), None)
+    if "submitted" in table:
+        labels["submitted_ms"] = submitted_ms
+
+    queue = np.argsort(book * len(rows) + ranks)
+    sides = []
+    for is_side in (is_bid, ~is_bid):
+        rank = np.flatnonzero(is_side[queue])
+        side = queue[rank]
+        columns = price[side], energy_wh[side], limit[side], submitted_ms[side], rank
+        sides.append(ValidOrders(*columns, book=book[side]))
+    slots = slots.gather(firsts).alias("slot")
+    return OrderTable(
+        table.name, slots, slot_numbers, in_time, empty_orders, pl.DataFrame(labels)[queue], *sides
     )
 
 
-def _check_others(
-    frame: pl.DataFrame, others: Sequence[str], first: int, problem_log: ProblemLog
-) -> None:
-    """Report unknown columns with numbers or times, which may be misspelt data columns."""
-    for index, name in enumerate(others, first):
-        lines = frame.filter(frame[str(index)].str.contains(r"^\s*[.,]?\d"))
-        if lines.height:
-            fact = (
-                f"{shown(name)} is not a known column, but contains {shown(lines[str(index)][0])}"
-            )
-            problem_log.note(lines["line"][0], f"{fact}; rename or remove it")
+def _read_slots(table: Columns, zone: tzinfo) -> tuple[pl.Series, IntArray, bool]:
+    """Return each row's slot as given and as a number or Unix seconds, and whether it is a time."""
+    slots = table["slot"]
+    if slots.dtype.is_temporal():
+        return slots, read_instants(table, "slot", zone), True
+    texts, codes = split_distinct(slots)
+    values = [whole_number(text.strip()) for text in texts]
+    if any(n is None and looks_like_a_time(t) for n, t in zip(values, texts, strict=True)):
+        return slots, read_instants(table, "slot", zone), True
+    numbers = np.array([-1 if n is None or abs(n) > INT64_MAX else n for n in values])[codes]
+    fault = "is neither a time nor a number from 0; write 2024-06-01T12:00:00Z, or a whole number"
+    table.report("slot", numbers < 0, lambda row: f"{table.show('slot', row)} {fault}")
+    return slots if (numbers < 0).any() else read_ids(table, "slot"), numbers, False
 
 
-def explain_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> str | None:
-    """Return a warning if an order file's highest price is so high or low that it suggests cents.
+def _rank_orders(table: Columns, ids: pl.Series) -> IntArray:
+    """Return each order's position among the sorted ids, and report repeated ids."""
+    ranks = rank_ids(ids)
+    if ranks.max(initial=-1) + 1 < len(ranks):
+        _, firsts, groups = np.unique(ranks, return_index=True, return_inverse=True)
+        first = firsts[groups].tolist()
+        table.report(
+            "order_id",
+            (firsts[groups] < np.arange(len(ranks))) & (ranks >= 0),
+            lambda row: (
+                f"{table.show('order_id', row)} is already used in {table.name_row(first[row])}; "
+                "rename one"
+            ),
+        )
+    return ranks
 
-    This is no error, because the file names no currency and 30 JPY is a normal price.
+
+def _read_sides(table: Columns) -> BoolArray:
+    """Return whether each order is a bid."""
+    texts, codes = split_distinct(table["side"])
+    names = [text.strip().casefold() for text in texts]
+    table.report(
+        "side",
+        np.array([name not in SIDES for name in names], np.bool_)[codes],
+        lambda row: explain_side(table.show("side", row), names[codes[row]]),
+    )
+    is_bid: BoolArray = np.array([name == "bid" for name in names], np.bool_)[codes]
+    return is_bid
+
+
+def explain_side(cell: str, name: str) -> str:
+    """Return the message for a cell that names no side."""
+    return f"{cell} is not allowed{closest(name, SIDES)}; write bid to buy, offer to sell"
+
+
+def _read_prices(table: Columns, is_bid: BoolArray) -> tuple[IntArray, IntArray]:
+    """Return each order's price and limit, which defaults to the price."""
+    remedy = "0.45 per kWh is 450000, or name the column price"
+    is_micro = table.factors["price"] == 1
+    price = read_integers(table, "price", _QUANTITIES, remedy if is_micro else "correct it")
+    limit = read_integers(table, "limit", _QUANTITIES, default=price)
+
+    def describe(row: int) -> str:
+        worse = "below the bid's" if is_bid[row] else "above the offer's"
+        unit = Decimal(table.factors["limit"])  # Both are shown in the limit's unit.
+        fact = f"limit {int(limit[row]) / unit} is {worse} price {int(price[row]) / unit}"
+        return f"{fact}; correct the limit or the price"
+
+    table.report(
+        "limit", np.where(is_bid, limit < price, limit > price) & ~table.has_fault, describe
+    )
+    return price, limit
+
+
+def explain_cents(name: str, micro: int) -> str | None:
+    """Return a warning if a table's highest price, in millionths per kWh, suggests cents.
+
+    This is no error, because the table names no currency and 30 JPY is a normal price.
     """
-    micro = max(prices_micro_per_kwh)
     price = micro / MICRO_PER_CURRENCY
     in_micro = 0 < micro < LOWEST_RETAIL_MICRO_PER_KWH
     if not in_micro and price <= HIGHEST_PRICES["EUR"]:
@@ -133,165 +216,11 @@ def explain_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> str | None
     cents = micro if in_micro else price
     highest = f"{price:f}".rstrip("0").rstrip(".")
     return (
-        f"{file.name}: the highest price is {highest} per kWh. Did you mean cents? {cents:g} cents "
+        f"{name}: the highest price is {highest} per kWh. Did you mean cents? {cents:g} cents "
         f"are {cents / 100:g} in a column price, {cents * 10_000:.0f} in price_micro_per_kwh"
     )
-
-
-def write_trades(path: Path, cleared: Sequence[tuple[SlotBook, Matching]]) -> None:
-    """Write the cleared trades of all slots to a CSV file, which is replaced atomically.
-
-    Columns: `TRADE_COLUMNS`, with `slot` before them when there is more than one slot. A trade's
-    id is its slot and its number in the clearing; `payment_nano` is the buyer's payment, with half
-    a nano rounded up.
-
-    Raises:
-        StoreError: the file cannot be written.
-    """
-    with_slot = len(cleared) > 1
-    text = io.StringIO(newline="")
-    writer = csv.writer(text, lineterminator="\n")
-    writer.writerow(("slot", *TRADE_COLUMNS) if with_slot else TRADE_COLUMNS)
-    for book, result in cleared:
-        slot = (book.slot,) if with_slot else ()
-        writer.writerows((*slot, *row) for row in _trade_rows(book, result))
-    write_output(path, text.getvalue().encode())
-
-
-def _trade_rows(
-    book: SlotBook, result: Matching
-) -> Iterator[tuple[str, int, str, str, int, int, int]]:
-    """Return the values of `TRADE_COLUMNS` of every trade."""
-    trades = zip(
-        result.trades.stage.tolist(),
-        result.trades.offer.tolist(),
-        result.trades.bid.tolist(),
-        result.trades.energy_wh.tolist(),
-        result.trades.price_sum_micro_per_kwh.tolist(),
-        result.trades.payment_nano.tolist(),
-        strict=True,
-    )
-    for number, (stage, offer, bid, energy_wh, price_sum, paid) in enumerate(trades):
-        yield (
-            f"{book.slot}.{number}",
-            stage,
-            cell_text(book.offer_ids[offer]),
-            cell_text(book.bid_ids[bid]),
-            energy_wh,
-            price_sum,
-            paid,
-        )
-
-
-class OrderReader(RowReader):
-    """Parses the fields that the order files of all markets share."""
-
-    def __init__(self, problem_log: ProblemLog, columns: Mapping[str, tuple[str, int]]) -> None:
-        super().__init__(problem_log, columns)
-        self._lines: dict[str, int] = {}
-        self.in_time: bool | None = None
-        """Whether slots are times rather than numbers; None before the first row."""
-
-    def side(self, line: int, texts: Mapping[str, str]) -> Side:
-        """Return the side of an order, and check that its id is unique."""
-        order_id = texts["order_id"]
-        first = self._lines.setdefault(order_id, line)
-        if not order_id:
-            self.note(line, "has no order_id; give every order a unique id")
-        elif first != line:
-            unit = self.problem_log.unit
-            self.note(
-                line, f"order_id {shown(order_id)} is already used in {unit} {first}; rename one"
-            )
-        side = texts["side"].casefold()
-        if side not in SIDES:
-            message = f"side {shown(texts['side'])} is not allowed{closest(side, SIDES)}"
-            self.note(line, f"{message}; write bid to buy, offer to sell")
-        return SIDES.get(side, Side.BID)
-
-    def one_form(self, line: int, text: str, *, in_time: bool) -> None:
-        """Report a row whose slot is a time while the previous row's is a number, or vice versa."""
-        if self.in_time not in (None, in_time):
-            self.note(
-                line, f"slot {shown(text)}: the file mixes times and numbers; use only one form"
-            )
-        self.in_time = in_time
-
-
-class _Rows(OrderReader):
-    def __init__(self, problem_log: ProblemLog, columns: Mapping[str, tuple[str, int]]) -> None:
-        super().__init__(problem_log, columns)
-        self.orders: defaultdict[int, list[tuple[str, PlacedOrder]]] = defaultdict(list)
-        """Orders with their ids, by slot."""
-
-    def take(self, line: int, texts: Mapping[str, str]) -> None:
-        """Validate every field of a row, and collect its order."""
-        before = self.problem_log.count
-        side = self.side(line, texts)
-        if not texts["participant"]:
-            self.note(line, "has no participant; enter the participant's id")
-        for column in ("order_id", "participant"):
-            if not texts[column].isprintable():
-                message = f"{column} {shown(texts[column])} has control characters"
-                self.note(line, f"{message}; remove them")
-        slot = self._slot(line, texts["slot"])
-        remedy = "0.45 per kWh is 450000, or name the column price"
-        price = self.number(line, "price", texts["price"], 0, QUANTITY_MAX, remedy)
-        remedy = "1.5 kWh is 1500 Wh; leave out an empty order"
-        energy = self.number(line, "energy", texts["energy"], 1, QUANTITY_MAX, remedy)
-        limit, submitted = price, 0
-        if texts.get("limit"):
-            limit = self.number(line, "limit", texts["limit"], 0, QUANTITY_MAX)
-        if texts.get("submitted"):
-            remedy = "give milliseconds since 1970-01-01 UTC, or nothing"
-            submitted = self.number(line, "submitted", texts["submitted"], 0, INT64_MAX, remedy)
-        if self.problem_log.count == before and (
-            limit < price if side == Side.BID else limit > price
-        ):
-            worse = "below the bid's" if side == Side.BID else "above the offer's"
-            unit = Decimal(self.columns["limit"][1])  # Both are shown in the limit's unit.
-            message = f"limit {limit / unit} is {worse} price {price / unit}"
-            self.note(line, f"{message}; correct the limit or the price")
-        order = PlacedOrder(texts["participant"], side, price, energy, limit, submitted)
-        self.orders[slot].append((texts["order_id"], order))
-
-    def _slot(self, line: int, text: str) -> int:
-        """Return a slot's number or its start in Unix seconds; 0 after reporting a problem."""
-        slot, in_time = whole_number(text), False
-        if slot is None:
-            with suppress(ValueError, OverflowError):
-                start = datetime.fromisoformat(text)
-                if start.tzinfo is not None and not start.microsecond:
-                    slot, in_time = int(start.astimezone(UTC).timestamp()), True
-        if slot is None or not 0 <= slot <= INT64_MAX:
-            message = f"slot {shown(text)} is neither a UTC time since 1970 nor a number"
-            self.note(line, f"{message}; write 2024-06-01T12:00:00Z, or a whole number")
-            return 0
-        self.one_form(line, text, in_time=in_time)
-        return slot
 
 
 def slot_name(slot: int, *, in_time: bool | None) -> str:
     """Format a slot as in order files."""
     return f"{datetime.fromtimestamp(slot, UTC):%Y-%m-%dT%H:%M:%SZ}" if in_time else str(slot)
-
-
-def _book(name: str, orders: list[tuple[str, PlacedOrder]]) -> SlotBook:
-    """Build one slot's order book; an order's tie-break rank is its position in id order."""
-    orders.sort(key=itemgetter(0))
-    ids, participants, columns = {}, {}, {}
-    for side in Side:
-        rank = [rank for rank, (_, order) in enumerate(orders) if order.side == side]
-        placed = [orders[index][1] for index in rank]
-        ids[side] = tuple(orders[index][0] for index in rank)
-        participants[side] = tuple(order.participant_id for order in placed)
-        columns[side] = Orders.placed(placed, Senders(name, participants[side]), rank)
-    return SlotBook(
-        slot=name,
-        bid_ids=ids[Side.BID],
-        bid_participants=participants[Side.BID],
-        bids=columns[Side.BID],
-        offer_ids=ids[Side.OFFER],
-        offer_participants=participants[Side.OFFER],
-        offers=columns[Side.OFFER],
-    )

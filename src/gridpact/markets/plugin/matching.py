@@ -109,8 +109,8 @@ def _match(
 def _build_book(bids: Orders, offers: Orders, tie: TieRule, pairs: Matching) -> OrderBook:
     if bids.senders is None or offers.senders is None or bids.senders.terms is None:
         raise InvalidResultError(
-            "needs a slot's tariff, which is unknown when only orders are cleared; run a scenario "
-            "instead"
+            "needs a slot's tariff, which is unknown when only orders are cleared; run a scenario, "
+            "or pass retail and feed_in to gridpact.clear"
         )
     slot, tariff, payer = bids.senders.terms
     lowest, highest = price_limits(payer, tariff)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import json
-from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -21,6 +20,7 @@ from gridpact.apps.api.markets import clear
 from gridpact.apps.cli.markets.clear import clear as command
 from gridpact.core.errors import InputError, SettingWarning
 from gridpact.core.registry import BUILT_IN_ORDER_BOOKS
+from gridpact.markets.pay_as_bid.matching import match as match_as_bid
 
 WINDOW = Path(gridpact.__file__).parent / "data" / "microgrids" / "aeps22.json"
 PAIR = {
@@ -80,7 +80,8 @@ def test_order_book_agrees_with_the_command(market: str, tie: str, orders: Path)
         reference = slot["reference_price_micro_per_kwh"]
         energies = ("traded", "second_stage", "remaining_bid", "remaining_offer")
         assert row == {
-            **{name: slot[name] for name in ("slot", "bids", "offers", "trades")},
+            "slot": int(slot["slot"]),
+            **{name: slot[name] for name in ("bids", "offers", "trades", "empty_orders")},
             **{f"{name}_kwh": slot[f"{name}_wh"] / 1000 for name in energies},
             "reference_price_per_kwh": None if reference is None else reference / 1e6,
             "turnover": slot["turnover_nano"] / 1e9,
@@ -89,7 +90,8 @@ def test_order_book_agrees_with_the_command(market: str, tie: str, orders: Path)
     assert written
     assert tables["trades"].to_dicts() == [
         {
-            **{name: row[name] for name in ("slot", "seller_order", "buyer_order")},
+            "slot": int(row["slot"]),
+            **{name: row[name] for name in ("seller_order", "buyer_order")},
             "seller": row["seller_order"].replace("o", "p"),
             "buyer": row["buyer_order"].replace("o", "p"),
             "stage": int(row["stage"]),
@@ -111,7 +113,7 @@ def test_path_and_frames_give_equal_results(market: str, orders: Path) -> None:
 
 def test_names_stay_text_and_the_price_is_the_midpoint() -> None:
     trades = clear("auction", pl.DataFrame(PAIR))["trades"]
-    assert trades.rows() == [("1", "-wind", "=home", "s", "b", 1, 1.5, 0.25, 0.375)]
+    assert trades.rows() == [(1, "-wind", "=home", "s", "b", 1, 1.5, 0.25, 0.375)]
 
 
 def test_tables_without_trades_keep_their_types() -> None:
@@ -132,7 +134,7 @@ def test_turnover_may_exceed_64_bits() -> None:
 def test_floats_of_a_frame_are_rounded(column: dict[str, list[float]]) -> None:
     frame = pd.DataFrame(PAIR).drop(columns="energy_kwh").assign(**column, price=2 / 3, slot=1.0)
     trades = clear("auction", frame)["trades"]
-    assert trades.select("slot", "energy_kwh", "price_per_kwh").rows() == [("1", 0.333, 0.666667)]
+    assert trades.select("slot", "energy_kwh", "price_per_kwh").rows() == [(1, 0.333, 0.666667)]
 
 
 def test_files_are_not_rounded(tmp_path: Path) -> None:
@@ -142,14 +144,56 @@ def test_files_are_not_rounded(tmp_path: Path) -> None:
 
 def test_currency_in_a_column_of_millionths_is_not_rounded_to_zero() -> None:
     frame = pl.DataFrame(PAIR).rename({"price": "price_micro_per_kwh"})
-    assert list_problems("auction", frame) == ["orders:2", "orders:3"]
+    assert list_problems("auction", frame) == ["orders.price_micro_per_kwh"]
 
 
-def test_slots_may_be_times_with_a_zone() -> None:
-    frame = pd.DataFrame(PAIR).assign(slot=pd.Timestamp("2024-06-01 14:00", tz="Europe/Berlin"))
-    assert clear("auction", frame)["slots"]["slot"].to_list() == ["2024-06-01T12:00:00Z"]
-    naive = datetime(2024, 6, 1, tzinfo=UTC).replace(tzinfo=None)
-    assert list_problems("auction", frame.assign(slot=naive)) == ["orders:2", "orders:3"]
+@pytest.mark.parametrize("zone", ["Europe/Berlin", None])
+def test_slots_and_ids_come_back_in_their_own_type(zone: str | None) -> None:
+    slot = pd.Timestamp("2024-06-01 14:00", tz=zone)
+    frame = pd.DataFrame(PAIR).assign(slot=slot, order_id=[7, 8]).set_index(["slot", "order_id"])
+    tables = clear("auction", frame)
+    for table in tables.values():
+        assert table.schema["slot"] == pl.Datetime("us", zone)
+        assert table["slot"].to_list() == [slot]
+    assert tables["trades"].select("seller_order", "buyer_order").rows() == [(7, 8)]
+
+
+def test_the_zone_places_slots_without_one() -> None:
+    frame = pl.DataFrame(PAIR | {"slot": ["2024-06-01 14:00", "2024-06-01T12:00Z"]})
+    assert clear("auction", frame)["trades"].is_empty()
+    assert clear("auction", frame, time_zone="Europe/Berlin")["trades"].height == 1
+
+
+@pytest.mark.parametrize("market", BUILT_IN_ORDER_BOOKS)
+def test_rows_are_numbered_and_empty_orders_are_counted(market: str) -> None:
+    idle = {"participant": "barn", "slot": 0, "energy_kwh": 0.0}
+    frame = pd.DataFrame([idle, *pl.DataFrame(PAIR).drop("order_id").to_dicts()]).assign(hour=3)
+    tables = clear(market, frame)
+    assert tables["slots"].select("slot", "bids", "empty_orders").rows() == [(0, 0, 1), (1, 1, 0)]
+    assert tables["unmatched"]["order_id"][0] == 1
+    assert clear(market, frame.head(1))["slots"]["empty_orders"].to_list() == [1]
+
+
+def test_unmatched_orders_can_be_quoted_again(orders: Path) -> None:
+    first = clear("uniform", orders)
+    unmatched = first["unmatched"]
+    left_kwh = first["slots"]["remaining_bid_kwh"] + first["slots"]["remaining_offer_kwh"]
+    assert unmatched["energy_kwh"].sum() == pytest.approx(left_kwh.sum())
+    assert_frame_equal(clear("uniform", unmatched)["unmatched"], unmatched)
+    conceded = unmatched.with_columns(price_per_kwh="limit_per_kwh")
+    assert clear("uniform", conceded)["trades"].height
+
+
+def test_a_pricing_rule_sees_the_tariff_and_a_matching_function_needs_none(orders: Path) -> None:
+    def pay_as_bid(book):
+        assert (book.lowest_micro_per_kwh, book.highest_micro_per_kwh) == (50_000, 500_000)
+        return book.bids.price_micro_per_kwh[book.trades.bid]
+
+    expected = clear("pay-as-bid", orders)["trades"]
+    assert_frame_equal(clear(pay_as_bid, orders, retail=0.5, feed_in=0.05)["trades"], expected)
+    assert_frame_equal(clear(match_as_bid, orders)["trades"], expected)
+    assert list_problems(pay_as_bid, orders) == ["market function.pay_as_bid"]
+    assert list_problems(pay_as_bid, orders, retail=0.5) == ["feed_in"]
 
 
 def test_prices_in_cents_warn_at_the_callers_line() -> None:
@@ -159,20 +203,22 @@ def test_prices_in_cents_warn_at_the_callers_line() -> None:
 
 
 def test_limit_is_reported_in_its_own_unit() -> None:
-    with pytest.raises(InputError, match=r"orders:2: .* 0\.67 .* 0\.2;"):
+    with pytest.raises(InputError, match=r"orders.limit: .* 0\.67 .* 0\.2;"):
         clear("auction", pl.DataFrame(PAIR | {"limit": [0.67, None]}))
 
 
 def test_problems_of_options_and_rows_come_together() -> None:
     frame = pl.DataFrame(PAIR | {"side": ["sell", "bid"], "price": [0.2, float("nan")]})
-    problems = list_problems("auction", frame, tie="lot", retail=0.3)
-    assert problems == ["retail", "tie", "orders:2", "orders:3"]
+    problems = list_problems("auction", frame, tie="lot")
+    assert problems == ["tie", "orders.side", "orders.price"]
+    assert list_problems("auction", frame, retail=0.3) == ["retail"]
 
 
 @pytest.mark.parametrize(
     ("market", "data", "options", "expected"),
     [
         ("sharing", "orders.csv", {}, ["market"]),
+        (lambda _import, _export, _retail, _feed_in: 0, "orders.csv", {}, ["market"]),
         (["auction"], "orders.csv", {}, ["market"]),
         ("auction", PAIR, {}, ["orders"]),
         ("auction", pl.LazyFrame(PAIR), {}, ["orders"]),

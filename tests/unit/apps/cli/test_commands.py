@@ -224,7 +224,7 @@ def test_clear_auction_lists_all_problems_and_writes_nothing(tmp_path: Path) -> 
     orders.write_text(
         "order_id,participant,slot,side,price_micro_per_kwh,energy_wh\n"
         "s1,ann,1,offer,-5,1000\n"
-        "s1,bob,1,sell,520000,0\n"
+        "s1,bob,1,sell,520000,-1\n"
     )
     done = call("market", "clear", "auction", orders, "-o", tmp_path / "trades.csv")
     assert done.code == 2

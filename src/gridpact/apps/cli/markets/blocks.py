@@ -32,7 +32,7 @@ def clear_blocks(
 
     order_file = read_day(file)
     orders = [*order_file.blocks, *(order for slot in order_file.quotes for order in slot)]
-    warn_of_cents(file, [order.price_micro_per_kwh for order in orders])
+    warn_of_cents(file, max(order.price_micro_per_kwh for order in orders))
     choice = choose_blocks(order_file.day)
     if output is not None:
         write_traded(output, order_file, choice)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -19,8 +20,7 @@ from gridpact.core.registry import Listing, order_books
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gridpact.ledger.orderbook.matching import Matching
-    from gridpact.markets.order_book.io import SlotBook
+    import polars as pl
 
 TRADES_SHOWN_MAX = 10
 """Number of trades printed for each stage of an auction; the output file has all."""
@@ -52,7 +52,8 @@ def _build_command(name: str) -> Callable[..., None]:
             Path, typer.Argument(help="Orders (CSV); see `gridpact manual orders-csv`.")
         ],
         output: Annotated[
-            Path | None, typer.Option("-o", "--output", help="CSV file to write the trades to.")
+            Path | None,
+            typer.Option("-o", "--output", help="File for the trades: CSV, .xlsx or .parquet."),
         ] = None,
         tie: Annotated[
             str,
@@ -60,29 +61,40 @@ def _build_command(name: str) -> Callable[..., None]:
                 help="Rule for equal prices: pro_rata (by energy) or time (earliest first)."
             ),
         ] = "pro_rata",
+        time_zone: Annotated[
+            str, typer.Option(help="Time zone of slots without an offset, such as Europe/Vienna.")
+        ] = "UTC",
         as_json: Json = False,
     ) -> None:
-        from gridpact.markets.order_book.file_clearing import (
-            clear_order_file,
-            list_prices,
-            summarise_slot,
-        )
-        from gridpact.markets.order_book.io import write_trades
+        import polars as pl
 
-        cleared = clear_order_file(file, name, tie)
-        warn_of_cents(file, list_prices(cleared))
+        from gridpact.energy.tables.writer import write_table
+        from gridpact.markets.order_book.result_tables import (
+            tabulate_file,
+            tabulate_slots,
+            tabulate_trades,
+        )
+        from gridpact.markets.order_book.table_clearing import clear_table
+
+        table, matching = clear_table(file, name, tie, time_zone, ("--tie", "--time-zone"))
+        warn_of_cents(file, table.highest_micro_per_kwh)
+        table = replace(table, slots=pl.Series(table.name_slots()))
+        trades = tabulate_trades(table, matching)
         if output is not None:
             with suppress(OSError):  # Writing the file reports what is wrong with the path.
                 output.parent.mkdir(exist_ok=True)
-            write_trades(output, cleared)
-        slots = [summarise_slot(book, matching) for book, matching in cleared]
+            rows = tabulate_file(trades)
+            write_table(output, rows if len(table.slots) > 1 else rows.drop("slot"))
+        slots = tabulate_slots(table, matching).to_dicts()
         if as_json:
             print_json({"file": str(file), "market": name, "tie": tie, "slots": slots})
             return
         _print_slots(slots)
+        if skipped := int(table.empty_orders.sum()):
+            typer.echo(f"orders without energy, which were skipped: {skipped}")
         if name == "auction":
-            _print_stage(1, "quotes that meet trade at their midpoint", cleared)
-            _print_stage(2, "the rest trades at stage 1's mean price, within its limits", cleared)
+            _print_stage(1, "quotes that meet trade at their midpoint", trades)
+            _print_stage(2, "the rest trades at stage 1's mean price, within its limits", trades)
         if output is not None:
             typer.echo(f"trades written to {output}")
 
@@ -113,23 +125,17 @@ def _print_slots(slots: list[dict[str, Any]]) -> None:
     print_rows(rows)
 
 
-def _print_stage(stage: int, rule: str, cleared: list[tuple[SlotBook, Matching]]) -> None:
+def _print_stage(stage: int, rule: str, trades: pl.DataFrame) -> None:
     """Print the energy and the first trades of one stage of the double auction."""
     from gridpact.core.text.amounts import kwh_text, price_text
 
     rows = [["slot", "seller", "buyer", "kWh", "price"]]
-    count = total_wh = 0
-    for book, matching in cleared:
-        trades = matching.trades
-        (indices,) = (trades.stage == stage).nonzero()
-        count += len(indices)
-        total_wh += int(trades.energy_wh[indices].sum())
-        for index in indices[: TRADES_SHOWN_MAX + 1 - len(rows)]:
-            seller = book.offer_participants[trades.offer[index]]
-            buyer = book.bid_participants[trades.bid[index]]
-            energy = kwh_text(int(trades.energy_wh[index]), 3)
-            price = price_text(int(trades.price_sum_micro_per_kwh[index]) // 2)
-            rows.append([book.slot, seller, buyer, energy, price])
+    trades = trades.filter(stage=stage)
+    count, total_wh = trades.height, int(trades["energy_wh"].sum())
+    for trade in trades.head(TRADES_SHOWN_MAX).to_dicts():
+        price = price_text(trade["price_sum_micro_per_kwh"] // 2)
+        names = (str(trade[column]) for column in ("slot", "seller", "buyer"))
+        rows.append([*names, kwh_text(trade["energy_wh"], 3), price])
     typer.echo(f"\nStage {stage}, {kwh_text(total_wh, 3)} kWh: {rule}")
     if count:
         print_rows(rows)

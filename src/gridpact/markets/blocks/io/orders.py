@@ -2,26 +2,25 @@
 
 from __future__ import annotations
 
-import csv
-import io
 from dataclasses import dataclass
 from datetime import UTC
 from difflib import get_close_matches
 from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
 
+import polars as pl
+
 from gridpact.core.errors import InputError, closest, shown
 from gridpact.core.model import IntervalLabel, Side
-from gridpact.core.output_files import write_output
-from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import QUANTITY_MAX, money_nano
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
-from gridpact.energy.tables.row_tables import filled_rows, number_columns
+from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
 from gridpact.energy.tables.timestamps import Clock, require_month_first
+from gridpact.energy.tables.writer import write_table
 from gridpact.markets.blocks.clearing import Block, Choice, Day
 from gridpact.markets.blocks.ladder import Ladder, SlotQuote
-from gridpact.markets.order_book.io import ENERGY, PRICE, OrderReader, slot_name
+from gridpact.markets.order_book.io import ENERGY, PRICE, SIDES, explain_side, slot_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -108,11 +107,17 @@ def read_day(path: Path) -> FileDay:
     return day
 
 
-class _Rows(OrderReader):
+class _Rows(RowReader):
+    def __init__(self, problem_log: ProblemLog, columns: Mapping[str, tuple[str, int]]) -> None:
+        super().__init__(problem_log, columns)
+        self._lines: dict[str, int] = {}
+        self.in_time: bool | None = None
+        """Whether slots are times rather than numbers; None before the first row."""
+
     def read(self, line: int, time_s: int, texts: Mapping[str, str]) -> FileOrder | None:
         """Return one order, or None if the row is invalid."""
         before = self.problem_log.count
-        side = self.side(line, texts)
+        side = self._side(line, texts)
         energy_wh = [
             self.number(line, "energy", text, 1, QUANTITY_MAX)
             for text in texts["energy"].split() or [""]
@@ -137,13 +142,30 @@ class _Rows(OrderReader):
             line, texts["order_id"], slot, side, price, energy_wh, bool(whole), int(later), parent
         )
 
+    def _side(self, line: int, texts: Mapping[str, str]) -> Side:
+        """Return the side of an order, and check that its id is unique."""
+        order_id = texts["order_id"]
+        first = self._lines.setdefault(order_id, line)
+        if not order_id:
+            self.note(line, "has no order_id; give every order a unique id")
+        elif first != line:
+            place = f"{self.problem_log.unit} {first}"
+            self.note(line, f"order_id {shown(order_id)} is already used in {place}; rename one")
+        side = texts["side"].casefold()
+        if side not in SIDES:
+            self.note(line, explain_side(f"side {shown(texts['side'])}", side))
+        return SIDES.get(side, Side.BID)
+
     def _slot(self, line: int, time_s: int, text: str) -> int:
         """Return a slot's number or start time; a file must not mix the two."""
         number = int(text) if text.isdecimal() and len(text) < 10 else None
         if number is None and time_s < 0:
             self.note(line, f"slot {shown(text)} is neither a number nor a time in UTC")
             return 0
-        self.one_form(line, text, in_time=number is None)
+        if self.in_time not in (None, number is None):
+            message = f"slot {shown(text)}: the file mixes times and numbers; use only one form"
+            self.note(line, message)
+        self.in_time = number is None
         return time_s if number is None else number
 
 
@@ -222,16 +244,16 @@ def write_traded(path: Path, file_day: FileDay, choice: Choice) -> None:
     """Write each order's traded energy by slot, replacing the file atomically.
 
     Raises:
+        InputError: the name promises a format that is not written.
         StoreError: the file cannot be written.
     """
-    text = io.StringIO(newline="")
-    text.write("order_id,slot,side,energy_wh,price_micro_per_kwh,payment_nano\n")
-    writer = csv.writer(text, lineterminator="\n")
+    rows = []
     for slot, order, energy_wh in list_fills(file_day, choice):
         price = choice.cleared.prices_micro_per_kwh[slot]
-        names = cell_text(order.order_id), file_day.slots[slot], order.side.name.lower()
-        writer.writerow((*names, energy_wh, price, money_nano(price, energy_wh)))
-    write_output(path, text.getvalue().encode())
+        names = order.order_id, file_day.slots[slot], order.side.name.lower()
+        rows.append((*names, energy_wh, price, money_nano(price, energy_wh)))
+    columns = [*NAMES, "energy_wh", "price_micro_per_kwh", "payment_nano"]
+    write_table(path, pl.DataFrame(rows, columns, orient="row"))
 
 
 def list_fills(file_day: FileDay, choice: Choice) -> Iterator[tuple[int, FileOrder, int]]:
