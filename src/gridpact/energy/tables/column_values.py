@@ -29,6 +29,9 @@ if TYPE_CHECKING:
 
 _INVALID = -INT64_MAX
 """Placeholder for a cell without an integer, which is outside every allowed range."""
+_TEXTS = frozenset({pl.String, pl.Categorical, pl.Enum})
+_LAST_S = 253_402_214_400
+"""The last day of the year 9999, after which Python has no dates."""
 _WRONG_UNIT_BELOW = 100
 """A column of Wh or millionths that has only fractions below this was meant in kWh or currency."""
 _EXACT_WITHIN = 1e-7
@@ -43,21 +46,21 @@ def read_ids(table: Columns, key: str) -> pl.Series:
         integers = ids.cast(pl.Int64, strict=False)
         if not integers.has_nulls() and (integers.cast(ids.dtype) == ids).all():
             return integers
-    is_empty = ids.is_null()
-    if ids.dtype in {pl.String, pl.Categorical, pl.Enum}:
+    if ids.dtype.base_type() in _TEXTS:
         texts = ids.cast(pl.String).str.strip_chars()
         ids = texts if ids.dtype == pl.String else ids
-        is_empty |= texts == ""
+        if (is_blank := texts == "").any():
+            ids = texts.set(is_blank, None)
         advice = "has control characters; remove them"
         has_controls = texts.str.contains(r"[\p{C}\p{Z}--\x20]")
         table.report(key, has_controls, lambda row: f"{table.show(key, row)} {advice}")
-    table.report(key, is_empty, lambda _: f"has no {table.names[key]}; enter it")
+    table.report(key, ids.is_null(), lambda _: f"has no {table.names[key]}; enter it")
     return ids
 
 
 def rank_ids(ids: pl.Series) -> IntArray:
     """Return each id's rank among the distinct ids: by value if all are integers, else as text."""
-    if ids.dtype in {pl.String, pl.Categorical, pl.Enum}:
+    if ids.dtype.base_type() in _TEXTS:
         ids = ids.cast(pl.String)
         numbers = ids.cast(pl.Int128, strict=False)
         if not numbers.has_nulls():  # 7 and 007 are different ids.
@@ -112,9 +115,12 @@ def _scale_numbers(column: pl.Series, factor: int) -> IntArray:
 
 
 def _round(numbers: pl.Series, factor: int) -> tuple[NDArray[np.float64], IntArray]:
-    scaled = numbers * factor
-    nearest = scaled.round().cast(pl.Int64, strict=False).fill_null(_INVALID)
-    return scaled.to_numpy(), nearest.to_numpy(writable=True)
+    with np.errstate(over="ignore"):
+        scaled = numbers.to_numpy() * factor
+    # NaN, which stands for an empty cell, fails the comparison.
+    is_finite = np.abs(scaled) < INT64_MAX
+    nearest = np.rint(np.where(is_finite, scaled, 0)).astype(np.int64)
+    return scaled, np.where(is_finite, nearest, _INVALID)
 
 
 def _is_exact(scaled: NDArray[np.float64], nearest: IntArray) -> NDArray[np.bool_]:
@@ -149,12 +155,13 @@ def read_instants(table: Columns, key: str, zone: tzinfo) -> IntArray:
     month_first = not is_typed and require_month_first(column.cast(pl.String), table.name)
     clock = Clock(zone, IntervalLabel.START, 0, month_first=month_first)
     if key in table.zones:
-        times = column.dt.epoch("s").fill_null(NOT_A_TIME).to_numpy(writable=True)
-        times[times < 0] = NOT_A_TIME
+        times = column.to_numpy().astype("datetime64[s]").astype(np.int64)
+        times[(times < 0) | (times > _LAST_S)] = NOT_A_TIME
     else:
         times = clock.times(column.dt.strftime("%Y-%m-%d %H:%M:%S") if is_typed else column)
     if is_typed:
-        times[(column.dt.nanosecond() != 0).fill_null(value=True).to_numpy()] = NOT_A_TIME
+        exact = column.to_numpy()
+        times[exact != exact.astype("datetime64[s]")] = NOT_A_TIME
     faults = {NOT_A_TIME: "is not a valid time in whole seconds; write 2024-06-01 00:15"}
     for mark in np.unique(times[(times < 0) & (times != NOT_A_TIME)]).tolist():
         instants, _ = clock.candidates(mark, SECONDS_PER_HOUR)

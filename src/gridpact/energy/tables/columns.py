@@ -57,6 +57,10 @@ class Columns:
         self.name = self.file.path.name if self.file else argument
         self._unconverted = [] if self.file else list_columns(data)
         self.header = self.file.header if self.file else [name for name, _ in self._unconverted]
+        self._spelt: defaultdict[str, list[str]] = defaultdict(list)
+        """The header's names, by their form without case and spacing."""
+        for name in self.header:
+            self._spelt[compact_name(name)].append(name)
         self.names: dict[str, str] = {}
         """The table's own name of each selected column, by key."""
         self.factors: dict[str, int] = {}
@@ -105,12 +109,7 @@ class Columns:
 
     def _find(self, key: str, forms: Mapping[str, int] | Sequence[str]) -> list[str]:
         """Record the column that has one of the names, and return the faults of the header."""
-        present = [
-            (name, form)
-            for form in forms
-            for name in self.header
-            if compact_name(name) == compact_name(form)
-        ]
+        present = [(name, form) for form in forms for name in self._spelt[compact_name(form)]]
         if not present:
             return []
         name, form = present[0]
@@ -138,7 +137,8 @@ class Columns:
         columns = []
         for key, name in self.names.items():
             column = convert_column(name, unconverted[name], self.name).alias(key)
-            columns.append(column.fill_nan(None) if column.dtype.is_float() else column)
+            has_nan = column.dtype.is_float() and np.isnan(column.to_numpy()).any()
+            columns.append(column.fill_nan(None) if has_nan else column)
             if zone := find_zone(unconverted[name]) or find_zone(column):
                 self.zones[key] = zone
         self._frame = pl.DataFrame(columns)

@@ -57,13 +57,15 @@ def convert_column(name: str, column: Any, where: str) -> pl.Series:
         reason = str(error).partition("\n")[0]
         message = f"column {name} needs one type for all values: {reason}"
         raise InputError([Problem(where, message)]) from None
-    if series.dtype.is_nested() or series.dtype in {pl.Binary, pl.Duration, pl.Object}:
+    if series.dtype.is_nested() or series.dtype.base_type() in {pl.Binary, pl.Duration, pl.Object}:
         raise InputError([Problem(where, f"column {name} holds {series.dtype}; convert it")])
     return series.alias(name)
 
 
 def _convert_pandas(column: Any) -> pl.Series:
     """Convert a pandas column. `polars.from_pandas` would need pyarrow, which is optional."""
+    if column.dtype.name.startswith("period"):
+        column = column.dt.start_time
     if column.dtype.kind == "M" and column.dtype.name.startswith(("datetime", "timestamp")):
         if not (zone := find_zone(column)):
             return pl.Series(column.to_numpy("datetime64[us]"))

@@ -68,7 +68,7 @@ class FrameTable(Table):
 def _is_printable(dtype: pl.DataType) -> bool:
     import polars as pl
 
-    return not (dtype.is_nested() or dtype in {pl.Binary, pl.Duration, pl.Object})
+    return not (dtype.is_nested() or dtype.base_type() in {pl.Binary, pl.Duration, pl.Object})
 
 
 def _as_text(frame: pl.DataFrame) -> pl.DataFrame:

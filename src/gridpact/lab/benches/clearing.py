@@ -11,22 +11,27 @@ from functools import partial
 from time import perf_counter
 
 import numpy as np
+import polars as pl
 
 from gridpact.core.errors import invariant
 from gridpact.core.jit import force_path
 from gridpact.core.model import Side, TieRule
 from gridpact.core.model.preferences import Preference, SellerChoice
 from gridpact.core.registry import load, order_books
-from gridpact.lab.benches.timer import best_of
+from gridpact.lab.benches.timer import best_of, processor_ms
 from gridpact.ledger.orderbook.orders import Orders, Senders
 from gridpact.markets.auction.matching import match
 from gridpact.markets.auction.reference import match_plain
 from gridpact.markets.blocks.clearing import Day, clear_day
 from gridpact.markets.blocks.ladder import Ladder
+from gridpact.markets.order_book.result_tables import tabulate_trades
+from gridpact.markets.order_book.table_clearing import clear_table
 from gridpact.markets.requests.matching import accept_offers
 
 SIZES = (1_000, 10_000, 100_000, 500_000)
 """Orders per side."""
+SHAPES = ((96, 100), (8_760, 16), (1, 10_000))
+"""Slots of a data frame, and orders in each."""
 
 FEED_IN_MICRO_PER_KWH = 450_000
 RETAIL_MICRO_PER_KWH = 670_000
@@ -56,18 +61,22 @@ def random_book(orders_per_side: int, seed: int) -> tuple[Orders, Orders]:
 
 
 @force_path(compiled=True)
-def bench_clearing(sizes: Sequence[int] = SIZES) -> dict[str, dict[str, float | int]]:
+def bench_clearing(
+    sizes: Sequence[int] = SIZES, shapes: Sequence[tuple[int, int]] = SHAPES
+) -> dict[str, dict[str, float | int]]:
     """Time the compiled pro-rata auction against the reference, and compare their results.
 
     Args:
         sizes: orders per side.
+        shapes: slots of a data frame, and orders in each.
 
     Returns:
         For each book: `ours_s`, `baseline_s`, `ratio` (speed-up), `orders` of both sides, `trades`,
         the time of every other order-book market by name, `requests_s`, `blocks_s` for joint
         clearing of slots, and `preferring_s` for an auction in which all bidders prefer local green
         energy. `first_call` has `ours_s` of the first clearing in this process, which compiles the
-        kernel or loads it from numba's cache; no other time includes that.
+        kernel or loads it from numba's cache; no other time includes that. For each shape: the
+        processor time from a frame of orders to one of trades, in three markets by name.
     """
     started = perf_counter()
     match(*random_book(1, seed=0), TieRule.PRO_RATA)
@@ -102,7 +111,35 @@ def bench_clearing(sizes: Sequence[int] = SIZES) -> dict[str, dict[str, float | 
                 partial(match, *preferring(bids, offers), tie=TieRule.PRO_RATA)
             )[0],
         }
+    for slots, each in shapes:
+        frame = random_frame(slots, each)
+        figures[f"{slots}x{each}"] = {
+            f"{name.replace('-', '_')}_ms": processor_ms(partial(clear_frame, frame, name))[0]
+            for name in ("uniform", "auction", "pay-as-bid")
+        }
     return figures
+
+
+def random_frame(slots: int, orders_per_slot: int) -> pl.DataFrame:
+    """Return orders as a researcher has them: texts as ids, times in a zone, and floats."""
+    rng = np.random.default_rng(slots)
+    rows = np.arange(slots * orders_per_slot)
+    starts = pl.from_epoch(pl.Series(1_704_067_200 + rows // orders_per_slot * 900))
+    return pl.DataFrame(
+        {
+            "order_id": [f"o{row}" for row in rows],
+            "participant": [f"home-{row % orders_per_slot}" for row in rows],
+            "slot": starts.dt.convert_time_zone("Europe/Berlin"),
+            "side": rng.choice(["bid", "offer"], len(rows)),
+            "price": rng.integers(800, 3_200, len(rows)) / 10_000,
+            "energy_kwh": rng.integers(1, 3_000, len(rows)) / 1_000,
+        }
+    )
+
+
+def clear_frame(frame: pl.DataFrame, market: str) -> pl.DataFrame:
+    """Return the trades of a frame of orders, as `gridpact.clear` finds them."""
+    return tabulate_trades(*clear_table(frame, market, "pro_rata", None))
 
 
 def preferring(bids: Orders, offers: Orders) -> tuple[Orders, Orders]:

@@ -152,6 +152,7 @@ def _fill_in_turn(wanted_wh: IntArray, affordable_wh: IntArray, book: IntArray |
         volume_wh = 0
         for wanted, affordable in zip(wants[first:last], means[first:last], strict=True):
             # Earlier buyers took the cheapest `volume_wh`, which may be all that this one affords.
-            fills_wh.append(min(wanted, max(affordable - volume_wh, 0)))
-            volume_wh += fills_wh[-1]
+            fill_wh = min(wanted, affordable - volume_wh) if affordable > volume_wh else 0
+            fills_wh.append(fill_wh)
+            volume_wh += fill_wh
     return np.array(fills_wh, np.int64)

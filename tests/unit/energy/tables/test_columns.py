@@ -38,7 +38,9 @@ def list_problems(table):
     return caught.value.problems
 
 
-@pytest.mark.parametrize("form", ["pandas", "indexed", "naive", "nullable", "polars", "file"])
+@pytest.mark.parametrize(
+    "form", ["pandas", "indexed", "naive", "period", "nullable", "polars", "file"]
+)
 def test_every_form_gives_the_same_values(form, tmp_path):
     frame = build_frame()
     frame.to_csv(tmp_path / "rows.csv", index=False)
@@ -47,6 +49,7 @@ def test_every_form_gives_the_same_values(form, tmp_path):
             "pandas": frame.assign(helper=[[1], [2], [3]]),
             "indexed": frame.set_index(["Slot", "ID"]),
             "naive": build_frame(None),
+            "period": build_frame(None).set_index("Slot").to_period("h"),
             "nullable": frame.convert_dtypes(),
             "polars": pl.from_pandas(frame),
             "file": tmp_path / "rows.csv",
@@ -98,6 +101,11 @@ def test_a_time_without_one_instant_in_whole_seconds_is_rejected(time):
     table = select(build_frame().assign(Slot=pd.Timestamp(time)))
     read_instants(table, "start", ZoneInfo(BERLIN))
     assert [problem.where for problem in list_problems(table)] == ["rows.Slot"]
+
+
+def test_durations_are_no_times():
+    with pytest.raises(InputError, match="Slot"):
+        select(build_frame().assign(Slot=pd.Timedelta("1h")))
 
 
 def test_ids_keep_their_spelling_and_rank_as_numbers(tmp_path):

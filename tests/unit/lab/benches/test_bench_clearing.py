@@ -8,8 +8,9 @@ from gridpact.lab.benches.clearing import bench_clearing, random_book
 
 
 def test_figures_per_size() -> None:
-    figures = bench_clearing(sizes=(10, 1_000))
-    assert list(figures) == ["first_call", "10+10", "1000+1000"]
+    figures = bench_clearing(sizes=(10, 1_000), shapes=[(4, 10)])
+    assert list(figures) == ["first_call", "10+10", "1000+1000", "4x10"]
+    assert list(figures["4x10"]) == ["uniform_ms", "auction_ms", "pay_as_bid_ms"]
     large = figures["1000+1000"]
     assert large["orders"] == 2_000
     assert large["trades"] > 1_000
