@@ -9,7 +9,7 @@ import pytest
 from gridpact.core.errors import InputError
 from gridpact.core.model import IntervalLabel, SlotTariff
 from gridpact.energy.metering.file_format import label_of
-from gridpact.markets.bilateral.io.contracts import read_contracts
+from gridpact.markets.bilateral.io.contracts import open_contracts, read_contracts
 from gridpact.markets.blocks.io.orders import read_day
 from gridpact.markets.sharing.io.allocations import read_metered
 
@@ -25,7 +25,8 @@ def write_table(folder: Path, header: str, row: str, days: list[str]) -> Path:
 
 def read_contract_times(folder: Path, days: list[str]) -> list[int]:
     path = write_table(folder, "start,seller,buyer,energy_kwh,price", "{time},a,b,1,0.2", days)
-    return [contract.start_s for contract in read_contracts(path, TARIFF, UTC)]
+    table = read_contracts(open_contracts(path), TARIFF, UTC)
+    return [contract.start_s for contract in table.contracts]
 
 
 def read_energy_times(folder: Path, days: list[str]) -> list[int]:

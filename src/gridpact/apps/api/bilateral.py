@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import warnings
-from pathlib import Path
 
+import numpy as np
 import polars as pl
 
-from gridpact.apps.api.frame_files import locate_table
+from gridpact.core.arguments import PATH
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.energy.tables.column_values import rank_ids
+from gridpact.energy.tables.data_frames import is_frame
+from gridpact.markets.bilateral.io.inputs import read_inputs
 from gridpact.markets.bilateral.io.options import parse_options
-from gridpact.markets.bilateral.io.results import list_contracts, list_scores, sum_by_member
-from gridpact.markets.bilateral.io.settlement import settle_files
+from gridpact.markets.bilateral.io.results import list_scores, sum_by_member, tabulate_contracts
+from gridpact.markets.bilateral.io.settlement import settle
 
 
 def clear_contracts(  # noqa: PLR0913 - the options of the command
     data: object,
-    folder: Path,
     *,
     readings: object,
     retail: float,
@@ -27,25 +29,18 @@ def clear_contracts(  # noqa: PLR0913 - the options of the command
     split: str = "first",
     penalties: str = "ours",
     contract_minutes: int | None = None,
-    time_zone: str = "UTC",
+    time_zone: str | None = None,
 ) -> dict[str, pl.DataFrame]:
     """Settle contracts, and return the tables `contracts`, `members` and `scores` in exact units.
 
-    `clear` documents the options. Frames are written as files to the scratch folder `folder`.
+    `clear` documents the options.
 
     Raises:
-        InputError: all problems of the arguments, or else those of both tables. `clear` gives
-            the options their Python names.
+        InputError: all problems of the arguments, or else those of both tables.
     """
-    problems: list[Problem] = []
-    paths = []
-    for name, table in (("contracts", data), ("readings", readings)):
-        try:
-            paths.append(locate_table(table, folder, name))
-        except InputError as error:
-            problems += error.problems
     try:
         options = parse_options(
+            str,
             retail=retail,
             feed_in=feed_in,
             network_fee=network_fee,
@@ -55,15 +50,19 @@ def clear_contracts(  # noqa: PLR0913 - the options of the command
             time_zone=time_zone,
         )
     except InputError as error:
+        problems = [
+            Problem(name, "is not a table; pass a path, or a polars or pandas DataFrame")
+            for name, table in (("contracts", data), ("readings", readings))
+            if not (isinstance(table, PATH) or is_frame(table))
+        ]
         raise InputError([*problems, *error.problems]) from None
-    if problems:
-        raise InputError(problems)
     # Warn first, because a tariff in cents makes the reader reject contracts in currency.
     _warn_of_cents(options.tariff.retail_micro_per_kwh / MICRO_PER_CURRENCY)
-    settlement, _ = settle_files(paths[0], paths[1], options)
+    inputs = read_inputs(data, readings, options)
+    settlement = settle(inputs, options.tariff, options.rules)
     members = [{"participant": name, **sums} for name, sums in sum_by_member(settlement).items()]
-    contracts = pl.DataFrame(list_contracts(settlement))
-    if contracts.height and not (contracts["given_wh"] + contracts["taken_wh"]).sum():
+    contracts = tabulate_contracts(settlement, inputs.table)
+    if not (contracts["given_wh"] + contracts["taken_wh"]).sum():
         message = (
             "no seller exports and no buyer imports any contracted energy; check that import and "
             "export, or seller and buyer, are not swapped"
@@ -71,9 +70,16 @@ def clear_contracts(  # noqa: PLR0913 - the options of the command
         warnings.warn(message, SettingWarning, stacklevel=3)  # the caller of `clear`
     return {
         "contracts": contracts,
-        "members": pl.DataFrame(members),
-        "scores": pl.DataFrame(list_scores(settlement)),
+        "members": _restore_ids(pl.DataFrame(members), inputs.metered.ids),
+        "scores": _restore_ids(pl.DataFrame(list_scores(settlement)), inputs.metered.ids),
     }
+
+
+def _restore_ids(table: pl.DataFrame, ids: pl.Series) -> pl.DataFrame:
+    """Give a table's participants their own type and order; its rows repeat the order of `ids`."""
+    order = np.argsort(rank_ids(ids))
+    rows = np.arange(table.height).reshape(-1, len(ids))[:, order].ravel()
+    return table[rows].with_columns(participant=ids.gather(rows % len(ids)))
 
 
 def _warn_of_cents(retail: float) -> None:

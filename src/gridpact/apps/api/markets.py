@@ -11,13 +11,11 @@ from numbers import Real
 from typing import TYPE_CHECKING, Any, Literal, overload
 
 from gridpact.apps.api.bilateral import clear_contracts
-from gridpact.apps.api.frame_files import use_python_names
 from gridpact.apps.api.microgrids import clear_window
 from gridpact.apps.api.units import convert_units
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import SlotTariff
 from gridpact.core.registry import BUILT_IN_ORDER_BOOKS, order_books
-from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX
 from gridpact.core.user_functions import name_market, takes_totals, using_rule
 from gridpact.markets.order_book.io import explain_cents
@@ -89,7 +87,8 @@ def clear(market: str | Callable[..., Any], data: Any, **options: Any) -> dict[s
 
     **`bilateral`** settles contracts against meter readings. It needs the options `readings`,
     `retail` and `feed_in`, with prices per kWh. The options `network_fee`, `split`, `penalties`,
-    `contract_minutes` and `time_zone` have the meanings and defaults of the command's.
+    `contract_minutes` and `time_zone` have the meanings and defaults of the command's, except that
+    the frames' own zone comes before UTC. An order book's `trades` can serve as contracts.
 
     - `contracts` has the columns of the command's `--output`, in kWh and currency.
     - `members` has `participant`, `total`, `damages`, `fines`, `fine_shares` and `credit`.
@@ -136,11 +135,7 @@ def clear(market: str | Callable[..., Any], data: Any, **options: Any) -> dict[s
     ]
     if problems:
         raise InputError(problems)
-    if market == "bilateral":
-        with scratch_folder() as folder, use_python_names(*required):
-            tables = function(data, folder, **options)
-    else:
-        tables = function(data, **options)
+    tables = function(data, **options)
     return {name: convert_units(table) for name, table in tables.items()}
 
 

@@ -84,28 +84,20 @@ def deliver(
     `contracts` has the copies of both sides, by member.
     """
     sold: dict[int, tuple[str, Contract]] = {}
+    due_wh: dict[tuple[str, Side], dict[int, int]] = defaultdict(dict)
+    for owner, own_contracts in contracts.items():
+        for contract in own_contracts:
+            due_wh[owner, contract.side][contract.trade] = deliverable_wh(contract)
+            if contract.side == Side.OFFER:
+                sold[contract.trade] = (owner, contract)
     metered: dict[Side, dict[int, int]] = {Side.OFFER: {}, Side.BID: {}}
     excess: dict[Side, dict[int, int]] = {Side.OFFER: {}, Side.BID: {}}
-    for owner, own_contracts in contracts.items():
-        own_registers = registers[owner]
-        for side, register_wh in (
-            (Side.OFFER, own_registers.surplus_wh),
-            (Side.BID, own_registers.need_wh),
-        ):
-            due_wh = {
-                contract.trade: deliverable_wh(contract)
-                for contract in own_contracts
-                if contract.side == side
-            }
-            metered[side] |= split_register(split, register_wh, due_wh)
-            total_wh = sum(due_wh.values())
-            for trade, wh in due_wh.items():
-                excess[side][trade] = scores.share_excess_wh(wh, register_wh, total_wh)
-        sold |= {
-            contract.trade: (owner, contract)
-            for contract in own_contracts
-            if contract.side == Side.OFFER
-        }
+    for (owner, side), own_due_wh in due_wh.items():
+        register_wh = registers[owner].need_wh if side == Side.BID else registers[owner].surplus_wh
+        metered[side] |= split_register(split, register_wh, own_due_wh)
+        total_wh = sum(own_due_wh.values())
+        for trade, wh in own_due_wh.items():
+            excess[side][trade] = scores.share_excess_wh(wh, register_wh, total_wh)
     return [
         Delivery(
             contract,

@@ -93,7 +93,7 @@ def test_a_default_costs_money_and_credit():
 def test_paths_and_frames_give_equal_results(read):
     tables = settle(read(CONTRACTS), read(METERS))
     for name, expected in settle().items():
-        # `start` repeats the input's text, which has seconds if it was a timestamp.
+        # `start` has the input's type.
         columns = pl.exclude("start")
         assert_frame_equal(tables[name].select(columns), expected.select(columns))
 
@@ -129,7 +129,7 @@ def test_a_name_like_a_formula_is_escaped_only_in_the_file(tmp_path):
         ({"contract_minutes": 7.5}, "contract_minutes"),
         ({"contract_minutes": 0}, "contract_minutes"),
         ({"contract_minutes": 20}, "contract_minutes"),
-        ({"time_zone": None}, "time_zone"),
+        ({"time_zone": 8}, "time_zone"),
         ({"tie": "pro_rata"}, "tie"),
     ],
 )
@@ -147,12 +147,12 @@ def test_the_bad_rows_of_both_frames_are_listed_together():
     contracts.loc[1, "price"] = 0.9
     readings = pd.read_csv(METERS)
     readings.loc[0, "export_kwh"] = -1
-    assert reject(contracts, readings) == ["contracts:3", "readings:2"]
+    assert reject(contracts, readings) == ["contracts.price", "readings.export_kwh"]
 
 
 def test_a_party_without_readings_is_rejected():
     readings = pl.read_csv(METERS).filter(pl.col("meter") != "solar")
-    assert reject(pl.read_csv(CONTRACTS), readings) == ["contracts:3"]
+    assert reject(pl.read_csv(CONTRACTS), readings) == ["contracts row 1"]
 
 
 def test_prices_in_cents_give_a_warning_at_the_callers_line():
@@ -173,3 +173,57 @@ def test_swapped_directions_give_a_warning():
     with pytest.warns(SettingWarning) as caught:
         settle(readings=swapped.fill_null(0))
     assert [warning.filename for warning in caught] == [__file__]
+
+
+def read_zoned(path, zone):
+    frame = pd.read_csv(path, parse_dates=["start"])
+    return frame.assign(start=frame["start"].dt.tz_localize(zone))
+
+
+def test_the_zone_of_the_frames_gives_the_days():
+    zone = "Pacific/Kiritimati"  # Its noon is on the previous day of UTC.
+    contracts, readings = (read_zoned(path, zone) for path in (CONTRACTS, METERS))
+    tables = settle(contracts.set_index(["start", "seller"]), readings.set_index("start"))
+    assert_frame_equal(tables["scores"], settle()["scores"])
+    assert tables["contracts"]["start"].to_list() == contracts["start"].tolist()
+    assert tables["contracts"]["start"].dtype.time_zone == zone
+
+    in_utc = readings.assign(start=readings["start"].dt.tz_convert("UTC"))
+    assert reject(contracts, in_utc) == ["time_zone"]
+    assert_frame_equal(settle(contracts, in_utc, time_zone=zone)["scores"], tables["scores"])
+
+
+def test_integer_ids_keep_their_type_and_order():
+    names = sorted(set(pl.read_csv(METERS)["meter"]))
+    ids = dict(zip(names, (2, 9, 10, 100), strict=True))
+    contracts = pl.read_csv(CONTRACTS).with_columns(pl.col("seller", "buyer").replace_strict(ids))
+    readings = pl.read_csv(METERS).with_columns(pl.col("meter").replace_strict(ids))
+    tables = settle(contracts, readings)
+    for name, expected in settle().items():
+        columns = pl.col("^(seller|buyer|participant)$").replace_strict(ids)
+        assert_frame_equal(tables[name], expected.with_columns(columns))
+
+
+def test_trades_serve_as_contracts():
+    slot = pd.Timestamp("2024-06-01 12:00", tz="Europe/Vienna")
+    orders = pd.DataFrame(
+        {
+            "order_id": ["s1", "s2", "b"],
+            "participant": ["roof", "roof", "shop"],
+            "slot": slot,
+            "side": ["offer", "offer", "bid"],
+            "price": [0.5, 0.5, 0.6],
+            "energy_kwh": [1.0, 1.0, 2.0],
+        }
+    )
+    readings = pd.DataFrame(
+        {"slot": slot, "meter": ["roof", "shop"], "import_kwh": [0, 2], "export_kwh": [1.5, 0]}
+    )
+    contracts = settle(clear("auction", orders)["trades"], readings)["contracts"]
+    assert contracts["delivered_kwh"].to_list() == [1, 0.5]
+
+
+def test_a_contract_cannot_be_repeated_or_curtailed_beyond_its_energy():
+    contracts = pl.read_csv(CONTRACTS)
+    assert reject(pl.concat([contracts, contracts[:1]])) == ["contracts.number"]
+    assert reject(contracts.with_columns(curtailed_kwh=1000)) == ["contracts.curtailed_kwh"]

@@ -141,11 +141,10 @@ def test_a_greater_shortfall_never_costs_less() -> None:
         parts = msgspec.structs.replace(NEW_MEMBER, credit_micro=60_000_000)
         result = FileSettlement(scores={"sol": parts, "bea": parts})
         day = Round(result, PAPER, DEFAULT_RULES)
-        contract = FileContract("", "", 0, "sol", "bea", 1_000, PRICE, 0)
-        day.slot(
-            0, [contract], {"sol": Registers(1_000 - missing_wh, 0), "bea": Registers(0, 1_000)}
-        )
-        day.end(1)
+        contract = FileContract(0, 0, "sol", "bea", 1_000, PRICE, 0)
+        metered = {"sol": Registers(1_000 - missing_wh, 0), "bea": Registers(0, 1_000)}
+        day.slot(0, [contract], metered)
+        day.end(1, 0, metered)
         paid_nano.append(-result.sum_nano("sol", LineKind.DAMAGES, LineKind.FINE))
     assert paid_nano[0] == 0
     assert all(less < more for less, more in pairwise(paid_nano))

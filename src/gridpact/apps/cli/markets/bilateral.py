@@ -60,7 +60,9 @@ def clear_bilateral(
     ] = "UTC",
     output: Annotated[
         Path | None,
-        typer.Option("-o", "--output", help="CSV file to write, with one row per contract."),
+        typer.Option(
+            "-o", "--output", help="CSV, .xlsx or .parquet file, with a row per contract."
+        ),
     ] = None,
     as_json: Json = False,
 ) -> None:
@@ -69,11 +71,14 @@ def clear_bilateral(
     Example: `gridpact market clear bilateral contracts.csv --readings meters.csv --retail 0.75
     --feed-in 0.40 --network-fee 0.04`
     """
+    from gridpact.energy.tables.writer import write_table
+    from gridpact.markets.bilateral.io.inputs import read_inputs
     from gridpact.markets.bilateral.io.options import parse_options
-    from gridpact.markets.bilateral.io.results import sum_by_member, write_settled
-    from gridpact.markets.bilateral.io.settlement import settle_files
+    from gridpact.markets.bilateral.io.results import sum_by_member, tabulate_contracts
+    from gridpact.markets.bilateral.io.settlement import settle
 
     options = parse_options(
+        lambda name: f"--{name.replace('_', '-')}",
         retail=retail,
         feed_in=feed_in,
         network_fee=network_fee,
@@ -82,9 +87,11 @@ def clear_bilateral(
         contract_minutes=contract_minutes,
         time_zone=time_zone,
     )
-    settlement, readings_per_contract = settle_files(file, readings, options)
+    inputs = read_inputs(file, readings, options)
+    settlement = settle(inputs, options.tariff, options.rules)
+    readings_per_contract = inputs.readings_per_contract
     if output is not None:
-        write_settled(output, settlement)
+        write_table(output, tabulate_contracts(settlement, inputs.table))
     if as_json:
         print_json(
             {
@@ -117,10 +124,8 @@ def _print_members(settlement: FileSettlement) -> None:
         amounts = [money_text(sums[key], digits, signed=True) for key in SUMS]
         rows.append([name, *amounts, f"{sums['credit_micro'] / MICRO_PER_CURRENCY:.1f}"])
     print_rows(rows)
-    signed_wh = sum(
-        contract.energy_wh - contract.curtailed_wh for contract, _ in settlement.contracts
-    )
-    delivered_wh = sum(delivery.counted_wh for _, delivery in settlement.contracts)
+    signed_wh = sum(contract.energy_wh - contract.curtailed_wh for contract in settlement.contracts)
+    delivered_wh = sum(delivery.counted_wh for delivery in settlement.deliveries)
     typer.echo(
         f"{kwh_text(delivered_wh)} of {kwh_text(signed_wh)} kWh were delivered under "
         f"{counted(len(settlement.contracts), 'contract')}"

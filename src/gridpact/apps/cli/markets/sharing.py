@@ -45,7 +45,8 @@ def clear_sharing(
         str, typer.Option(help="Time zone of times without an offset, such as Europe/Vienna.")
     ] = "UTC",
     output: Annotated[
-        Path | None, typer.Option("-o", "--output", help="CSV file to write the allocations to.")
+        Path | None,
+        typer.Option("-o", "--output", help="CSV, .xlsx or .parquet file for the allocations."),
     ] = None,
     against: Annotated[
         Path | None,

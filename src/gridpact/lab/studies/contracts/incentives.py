@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import msgspec
 
@@ -105,8 +105,9 @@ def joint_default(rules: BilateralRules, credit: int) -> float:
     parts = msgspec.structs.replace(NEW_MEMBER, credit_micro=credit * POINT_MICRO)
     settled = FileSettlement(scores={"a": parts, "b": parts})
     day = Round(settled, TARIFF, rules)
-    day.slot(0, [agree("a", "b", ENERGY_WH, PRICE)], {"a": Registers(0, 0), "b": Registers(0, 0)})
-    day.end(1)
+    metered = dict.fromkeys("ab", Registers(0, 0))
+    day.slot(0, [agree("a", "b", ENERGY_WH, PRICE)], metered)
+    day.end(1, 0, metered)
     return abs(sum(settled.sum_nano(name) for name in "ab")) / NANO_PER_CURRENCY
 
 
@@ -127,7 +128,7 @@ def _split(agreed: list[FileContract]) -> list[FileContract]:
         part_wh = contract.energy_wh // NAMES
         parts_wh = [contract.energy_wh - (NAMES - 1) * part_wh, *[part_wh] * (NAMES - 1)]
         contracts += [
-            replace(contract, seller=f"{SPLIT}-{number}", energy_wh=wh)
+            msgspec.structs.replace(contract, seller=f"{SPLIT}-{number}", energy_wh=wh)
             for number, wh in enumerate(parts_wh)
             if wh
         ]

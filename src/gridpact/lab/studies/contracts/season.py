@@ -71,8 +71,9 @@ def simulate_season(
                 settled.scores.setdefault(name, NEW_MEMBER)
         before = {name: len(lines) for name, lines in settled.lines.items()}
         day = Round(settled, TARIFF, rules)
-        day.slot(number * SECONDS_PER_DAY, agreed, _read_meters(agreed, number))
-        day.end(number)
+        metered = _read_meters(agreed, number)
+        day.slot(number * SECONDS_PER_DAY, agreed, metered)
+        day.end(number, number * SECONDS_PER_DAY, metered)
         credit.append(
             {name: parts.credit_micro / POINT_MICRO for name, parts in settled.scores.items()}
         )
@@ -82,7 +83,7 @@ def simulate_season(
 
 def agree(seller: str, buyer: str, energy_wh: int, price_micro_per_kwh: int) -> FileContract:
     """Return a contract without a date or a source file."""
-    return FileContract("", "", 0, seller, buyer, energy_wh, price_micro_per_kwh, 0)
+    return FileContract(0, 0, seller, buyer, energy_wh, price_micro_per_kwh, 0)
 
 
 def _read_meters(agreed: Sequence[FileContract], number: int) -> dict[str, Registers]:

@@ -1,152 +1,127 @@
-"""Reading bilateral contracts from a CSV file."""
+"""Reading bilateral contracts from a file or a data frame."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, tzinfo
-from pathlib import Path
+from datetime import tzinfo
 
-from gridpact.core.errors import InputError, shown
-from gridpact.core.model import IntervalLabel, SlotTariff
+import msgspec
+import polars as pl
+
+from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.model import SlotTariff
 from gridpact.core.units import QUANTITY_MAX, WH_PER_KWH
-from gridpact.energy.tables.problems import ProblemLog
-from gridpact.energy.tables.reader import open_table
-from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
-from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, require_month_first
+from gridpact.energy.tables.column_values import read_ids, read_instants, read_integers
+from gridpact.energy.tables.columns import Columns
+from gridpact.energy.tables.header import normalise_name
 from gridpact.markets.bilateral.rules import price_band
 from gridpact.markets.order_book.io import ENERGY, PRICE
 
 START, SELLER, BUYER = NAMES = ("start", "seller", "buyer")
 CURTAILED = {"curtailed_wh": 1, "curtailed_kwh": WH_PER_KWH}
-OPTIONAL = {"curtailed": CURTAILED}
 NUMBER = "number"
-INTERVAL_S = 3600
+SERIALS = (NUMBER, "seller_order", "buyer_order")
+"""Optional columns that distinguish otherwise identical contracts, or an order book's trades."""
 
 
-@dataclass(frozen=True, slots=True)
-class FileContract:
-    """One row of a contract file."""
+class FileContract(msgspec.Struct, frozen=True, gc=False):
+    """One row of a table of contracts."""
 
-    where: str
-    """File and line, for messages."""
-    label: str
-    """Start time exactly as written in the file."""
+    row: int
     start_s: int
     seller: str
     buyer: str
     energy_wh: int
     price_micro_per_kwh: int
     curtailed_wh: int
-    number: str = ""
-    """Optional contract number, which distinguishes contracts that are otherwise identical."""
 
 
-def read_contracts(path: Path, tariff: SlotTariff, zone: tzinfo) -> list[FileContract]:
-    """Read a file of contracts.
+@dataclass(frozen=True, slots=True, eq=False)
+class ContractTable:
+    """Checked contracts, with the table that they come from."""
+
+    contracts: list[FileContract]
+    """Sorted by start, and then by row."""
+    labels: pl.DataFrame
+    """Start, seller, buyer and number of each row, in the table's own types and spelling."""
+    source: Columns
+
+    def show_start(self, contract: FileContract) -> str:
+        """Return a contract's start as the table has it."""
+        return str(self.source[START][contract.row])
+
+    def locate(self, contract: FileContract) -> str:
+        """Return a contract's line or index label, for a `Problem`."""
+        return self.source.locate(contract.row)
+
+
+def open_contracts(data: object) -> Columns:
+    """Open a file or frame of contracts, and select its columns. `slot` can stand for `start`."""
+    table = Columns(data, "contracts", NAMES)
+    header = set(map(normalise_name, table.header))
+    serials = {name: [name] for name in SERIALS if name in header}
+    required = {START: (START, "slot"), SELLER: [SELLER], BUYER: [BUYER]}
+    quantities = {"energy": ENERGY, "price": PRICE}
+    return table.select({**required, **quantities}, {"curtailed": CURTAILED, **serials})
+
+
+def read_contracts(table: Columns, tariff: SlotTariff, zone: tzinfo) -> ContractTable:
+    """Read the contracts of `open_contracts`.
 
     Args:
         tariff: grid tariff; each price must leave both parties better off than with it.
         zone: time zone of times without an offset.
 
     Raises:
-        InputError: all problems of the file, by line.
+        InputError: all problems of the table.
     """
-    table = open_table(path, known_columns=NAMES)
-    columns = number_columns(table, NAMES, {"energy": ENERGY, "price": PRICE}, OPTIONAL)
-    problem_log = ProblemLog(path.name, table.row_term)
-    texts = [*NAMES, *([NUMBER] if table.column_index(NUMBER) >= 0 else [])]
-    frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], problem_log)
-    month_first = require_month_first(frame["0"], path.name)
-    clock = Clock(zone, IntervalLabel.START, INTERVAL_S, month_first=month_first)
-    rows = _Rows(problem_log, texts, columns, tariff, zone, clock)
-    times = clock.times(frame["0"]).tolist()
-    contracts = [
-        rows.read(line, time_s, [text.strip() for text in fields])
-        for time_s, (line, *fields) in zip(times, frame.iter_rows(), strict=True)
-    ]
-    if not contracts:
-        problem_log.note_file("has no rows; give one for each contract and interval")
-    if problem_log.count:
-        raise InputError(problem_log.problems())
-    return sorted(
-        (contract for contract in contracts if contract is not None),
-        key=lambda contract: contract.start_s,
+    if not len(table):
+        table.check()
+        message = "has no rows; give one for each contract and interval"
+        raise InputError([Problem(table.name, message)])
+    remedy = "both sides gain only within this range"
+    sellers = read_ids(table, SELLER)
+    buyers = read_ids(table, BUYER)
+    terms = pl.DataFrame(
+        {
+            START: read_instants(table, START, zone),
+            SELLER: sellers.cast(pl.String),
+            BUYER: buyers.cast(pl.String),
+            "energy": read_integers(table, "energy", range(1, QUANTITY_MAX + 1)),
+            "price": read_integers(table, "price", price_band(tariff), remedy),
+            "curtailed": read_integers(table, "curtailed", range(QUANTITY_MAX + 1), default=0),
+        }
     )
 
+    def describe_parties(row: int) -> str:
+        name = shown(terms[SELLER][row])
+        return f"has seller {name} and buyer {name}; name two different members"
 
-class _Rows(RowReader):
-    def __init__(
-        self,
-        problem_log: ProblemLog,
-        texts: Sequence[str],
-        columns: Mapping[str, tuple[str, int]],
-        tariff: SlotTariff,
-        zone: tzinfo,
-        clock: Clock,
-    ) -> None:
-        super().__init__(problem_log, columns)
-        self._texts, self._prices = texts, price_band(tariff)
-        self._zone = zone
-        self._clock = clock
-        self._lines: dict[tuple[object, ...], int] = {}
-        """First line of each distinct set of terms, to detect duplicates."""
+    table.report(BUYER, terms[SELLER] == terms[BUYER], describe_parties)
+    # A faulty row has placeholders, which must not be compared.
+    table.report(
+        "curtailed",
+        (terms["curtailed"] > terms["energy"]).to_numpy() & ~table.has_fault,
+        lambda row: f"{table.show('curtailed', row)} exceeds the contract's energy; correct it",
+    )
+    _report_duplicates(table, terms.with_columns(table[key] for key in SERIALS if key in table))
+    table.check()
+    rows = terms.with_row_index().sort(START, maintain_order=True)
+    contracts = list(map(FileContract, *(column.to_list() for column in rows)))
+    numbers = table[NUMBER] if NUMBER in table else pl.lit("")
+    labels = pl.DataFrame([table[START], sellers, buyers]).with_columns(number=numbers)
+    return ContractTable(contracts, labels, table)
 
-    def read(self, line: int, time_s: int, fields: Sequence[str]) -> FileContract | None:
-        """Parse one row into a contract; return None if the row is invalid.
 
-        `time_s` is the start in Unix seconds. It is negative if the time could not be parsed or is
-        at a clock change.
-        """
-        texts = dict(zip(self._texts, fields, strict=False))
-        numbers = dict(zip(self.columns, fields[len(texts) :], strict=True))
-        label, seller, buyer = (texts[name] for name in NAMES)
-        before = self.problem_log.count
-        start_s = self._start_s(line, label, time_s) if time_s < 0 else time_s
-        if not seller or not buyer or seller == buyer:
-            self.note(
-                line,
-                f"has seller {shown(seller)} and buyer {shown(buyer)}; name two different members",
-            )
-        energy_wh = self.number(line, "energy", numbers["energy"], 1, QUANTITY_MAX)
-        lowest, highest = self._prices.start, self._prices.stop - 1
-        remedy = "both sides gain only within this range"
-        price = self.number(line, "price", numbers["price"], lowest, highest, remedy)
-        curtailed_wh = 0
-        if numbers.get("curtailed"):
-            curtailed_wh = self.number(line, "curtailed", numbers["curtailed"], 0, energy_wh)
-        if self.problem_log.count > before:
-            return None
-        number = texts.get(NUMBER, "")
-        terms = (start_s, seller, buyer, energy_wh, price, curtailed_wh, number)
-        first = self._lines.setdefault(terms, line)
-        if first != line:
-            message = f"duplicates {self.problem_log.unit} {first}; remove one of them, or, if "
-            message += f"both are intended, give them different values in a column {NUMBER!r}"
-            self.note(line, message)
-        where = self.problem_log.place(line)
-        return FileContract(
-            where, label, start_s, seller, buyer, energy_wh, price, curtailed_wh, number
-        )
-
-    def _start_s(self, line: int, label: str, mark: int) -> int:
-        """Resolve a local time near a clock change to a unique instant, or report a problem."""
-        if mark == NOT_A_TIME:
-            self.note(line, f"start {shown(label)} is not a valid time; write 2024-06-01 00:15")
-            return 0
-        instants, _ = self._clock.candidates(mark, INTERVAL_S)
-        if len(instants) == 1:
-            return instants[0]
-        if instants:
-            both = " or ".join(
-                datetime.fromtimestamp(instant, self._zone).isoformat(timespec="minutes")
-                for instant in instants
-            )
-            self.note(
-                line,
-                f"start {shown(label)} occurs twice, because clocks are set back; write {both}",
-            )
-        else:
-            message = f"start {shown(label)} does not exist: a clock change skips it"
-            self.note(line, f"{message}; correct it, or name the zone of the file's times")
-        return 0
+def _report_duplicates(table: Columns, terms: pl.DataFrame) -> None:
+    rows = terms.with_columns(has_fault=table.has_fault).with_row_index()
+    first_rows = rows.select(pl.col("index").first().over(*terms.columns, "has_fault")).to_series()
+    advice = (
+        "remove one of them, or, if both are intended, give them different values in a column "
+        f"{NUMBER!r}"
+    )
+    table.report(
+        NUMBER,
+        (first_rows != rows["index"]).to_numpy() & ~table.has_fault,
+        lambda row: f"duplicates {table.name_row(first_rows[row])}; {advice}",
+    )

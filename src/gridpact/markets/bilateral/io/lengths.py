@@ -5,7 +5,6 @@ Neither file states its interval length, so it is derived from the gaps between 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 from math import gcd
 from typing import TYPE_CHECKING
@@ -17,23 +16,23 @@ from gridpact.core.units import SECONDS_PER_MINUTE
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
-    from gridpact.markets.bilateral.io.contracts import FileContract
+    from gridpact.markets.bilateral.io.contracts import ContractTable
     from gridpact.markets.sharing.io.energies import Energies
 
 LONGEST_S = 3600
 """Maximum contract length; a contract of several hours has one row per hour."""
-OPTION = "--contract-minutes"
 
 
 def aggregate_readings(
-    contracts: Sequence[FileContract], metered: Energies, length_s: int | None
+    table: ContractTable, metered: Energies, length_s: int | None, option: str
 ) -> tuple[Energies, int]:
     """Aggregate readings that are shorter than the contracts.
 
     Args:
-        contracts: the contracts of one file, sorted by start; not empty.
+        table: the contracts; not empty.
         metered: the members' readings.
         length_s: length of each contract, or None to infer it from the starts.
+        option: name of the argument or flag that gives this length.
 
     Returns:
         The energies per contract interval, and the number of readings per interval. A member that
@@ -47,40 +46,42 @@ def aggregate_readings(
     reading_s = _step_s(metered.starts_s)
     reading = f"a reading of {_minutes(reading_s)} minutes"
     remedy = "correct the start time, or provide readings that are no longer than the contracts"
-    _check_starts(contracts, int(metered.starts_s[0]), reading_s, reading, remedy)
+    _check_starts(table, int(metered.starts_s[0]), reading_s, reading, remedy)
     if length_s is None:
-        length_s = _length_s(contracts, reading_s)
+        length_s = _length_s(table, reading_s, option)
     elif length_s % reading_s:
         message = (
             f"{_minutes(length_s)} is not a multiple of {reading} in {metered.file}; correct it"
         )
-        raise InputError([Problem(OPTION, message)])
+        raise InputError([Problem(option, message)])
     else:
         contract = f"a contract of {_minutes(length_s)} minutes"
-        remedy = f"correct the start time or the value of {OPTION}"
-        _check_starts(contracts, contracts[0].start_s, length_s, contract, remedy)
+        remedy = f"correct the start time or the value of {option}"
+        _check_starts(table, table.contracts[0].start_s, length_s, contract, remedy)
     readings = length_s // reading_s
     if readings == 1:
         return metered, 1
-    return _sums(metered, contracts[0].start_s, length_s, readings), readings
+    return _sums(metered, table.contracts[0].start_s, length_s, readings), readings
 
 
-def _length_s(contracts: Sequence[FileContract], reading_s: int) -> int:
+def _length_s(table: ContractTable, reading_s: int, option: str) -> int:
     """Infer the contract length from two consecutive contracts, or from the reading length.
 
     Raises:
         InputError: a contract could span either one reading or several.
     """
-    starts_s = np.unique(np.array([contract.start_s for contract in contracts], dtype=np.int64))
+    starts_s = np.unique(
+        np.array([contract.start_s for contract in table.contracts], dtype=np.int64)
+    )
     length_s = _step_s(starts_s)
     if length_s in (reading_s, *np.diff(starts_s).tolist()):
         return length_s
     message = (
         f"the contract length is ambiguous: it could be {_minutes(reading_s)} minutes, like the "
-        f"readings, or {_minutes(length_s)} minutes; add {OPTION} {_minutes(length_s)}, or the "
+        f"readings, or {_minutes(length_s)} minutes; add {option} {_minutes(length_s)}, or the "
         "actual length"
     )
-    raise InputError([Problem(contracts[0].where, message)])
+    raise InputError([Problem(table.locate(table.contracts[0]), message)])
 
 
 def _step_s(starts_s: IntArray) -> int:
@@ -89,13 +90,14 @@ def _step_s(starts_s: IntArray) -> int:
 
 
 def _check_starts(
-    contracts: Sequence[FileContract], first_s: int, length_s: int, interval: str, remedy: str
+    table: ContractTable, first_s: int, length_s: int, interval: str, remedy: str
 ) -> None:
     """Reject contracts whose start is not aligned to the intervals."""
-    for contract in contracts:
+    for contract in table.contracts:
         if (contract.start_s - first_s) % length_s:
-            message = f"starts at {contract.label}, in the middle of {interval}; {remedy}"
-            raise InputError([Problem(contract.where, message)])
+            start = table.show_start(contract)
+            message = f"starts at {start}, in the middle of {interval}; {remedy}"
+            raise InputError([Problem(table.locate(contract), message)])
 
 
 def _minutes(seconds: int) -> str:

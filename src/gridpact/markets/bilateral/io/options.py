@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import tzinfo
 from decimal import Decimal
 from numbers import Integral, Real
 
@@ -12,8 +12,8 @@ from msgspec.structs import replace
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import SlotTariff
 from gridpact.core.units import MICRO_PER_CURRENCY, SECONDS_PER_MINUTE
-from gridpact.energy.tables.calendar import parse_zone
-from gridpact.markets.bilateral.io.lengths import LONGEST_S, OPTION
+from gridpact.energy.tables.column_values import choose_zone
+from gridpact.markets.bilateral.io.lengths import LONGEST_S
 from gridpact.markets.bilateral.io.settings import SPLITS
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES, PRICE_MAX, BilateralRules
 
@@ -28,11 +28,14 @@ class FileOptions:
     rules: BilateralRules
     length_s: int | None
     """Length of each contract, or None to infer it from the starts."""
-    zone: tzinfo
-    """Time zone of the days, and of times without an offset."""
+    time_zone: str | None
+    """Time zone of the days, and of times without an offset; None for the frames' own."""
+    spell: Callable[[str], str]
+    """Gives an option's name for messages, from its name in Python."""
 
 
 def parse_options(
+    spell: Callable[[str], str],
     *,
     retail: float,
     feed_in: float,
@@ -40,35 +43,38 @@ def parse_options(
     split: str,
     penalties: str,
     contract_minutes: int | None,
-    time_zone: str,
+    time_zone: str | None,
 ) -> FileOptions:
     """Validate the options, whose prices are in currency per kWh.
 
     Raises:
-        InputError: all problems, by the names of the command's options.
+        InputError: all problems, by the names that `spell` gives the options.
     """
-    problems = _check_prices(retail, feed_in, network_fee)
-    for option, value, names in (("--split", split, SPLITS), ("--penalties", penalties, RULES)):
+    problems = _check_prices(retail, feed_in, network_fee, spell)
+    for option, value, names in (("split", split, SPLITS), ("penalties", penalties, RULES)):
         if value not in list(names):  # A caller's value may have no hash.
-            problems.append(Problem(option, f"{value!r} is not one of: {', '.join(names)}"))
-    problems += _check_minutes(contract_minutes)
+            problems.append(Problem(spell(option), f"{value!r} is not one of: {', '.join(names)}"))
+    problems += _check_minutes(contract_minutes, spell("contract_minutes"))
     try:
-        zone = parse_zone(str(time_zone))
-    except ValueError as error:
-        raise InputError([*problems, Problem("--time-zone", str(error))]) from error
+        choose_zone(spell("time_zone"), time_zone)
+    except InputError as error:
+        problems += error.problems
     if problems:
         raise InputError(problems)
     return FileOptions(
         SlotTariff(_to_micro(retail), _to_micro(feed_in), _to_micro(network_fee), "file", ""),
         replace(RULES[penalties], split=SPLITS[split]),
         None if contract_minutes is None else int(contract_minutes) * SECONDS_PER_MINUTE,
-        zone,
+        time_zone,
+        spell,
     )
 
 
-def _check_prices(retail: float, feed_in: float, network_fee: float) -> list[Problem]:
+def _check_prices(
+    retail: float, feed_in: float, network_fee: float, spell: Callable[[str], str]
+) -> list[Problem]:
     """Check that each tariff is a price, and that together they leave room for a contract."""
-    prices = {"--retail": retail, "--feed-in": feed_in, "--network-fee": network_fee}
+    prices = {spell("retail"): retail, spell("feed_in"): feed_in, spell("network_fee"): network_fee}
     problems = [
         Problem(option, f"{price!r} is not a price; give a number from 0 to {PRICE_MAX:g} per kWh")
         for option, price in prices.items()
@@ -77,13 +83,13 @@ def _check_prices(retail: float, feed_in: float, network_fee: float) -> list[Pro
     if problems:
         return problems
     retail, feed_in, network_fee = map(float, prices.values())
-    reason = f"is not below --retail {retail:g}, so no price benefits both sides"
+    reason = f"is not below {spell('retail')} {retail:g}, so no price benefits both sides"
     # Compare integers, because 0.7 + 0.1 is below 0.8 in floating point.
     if _to_micro(feed_in) >= _to_micro(retail):
-        return [Problem("--feed-in", f"{feed_in:g} {reason}; are the two swapped?")]
+        return [Problem(spell("feed_in"), f"{feed_in:g} {reason}; are the two swapped?")]
     if _to_micro(feed_in) + _to_micro(network_fee) >= _to_micro(retail):
         message = f"{network_fee:g} plus the feed-in tariff {reason}; lower one of them"
-        return [Problem("--network-fee", message)]
+        return [Problem(spell("network_fee"), message)]
     return []
 
 
@@ -93,12 +99,12 @@ def _is_price(value: object) -> bool:
     return 0 <= float(value) <= PRICE_MAX
 
 
-def _check_minutes(minutes: object) -> list[Problem]:
+def _check_minutes(minutes: object, option: str) -> list[Problem]:
     longest = LONGEST_S // SECONDS_PER_MINUTE
     is_integer = isinstance(minutes, Integral) and not isinstance(minutes, bool)
     if minutes is None or (is_integer and minutes in range(1, longest + 1)):
         return []
-    return [Problem(OPTION, f"{minutes!r} is not allowed; give an integer from 1 to {longest}")]
+    return [Problem(option, f"{minutes!r} is not allowed; give an integer from 1 to {longest}")]
 
 
 def _to_micro(price: float) -> int:

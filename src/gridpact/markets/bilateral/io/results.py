@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import polars as pl
+
 from gridpact.core.model import LineKind
-from gridpact.core.output_files import write_output
-from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import money_nano
 from gridpact.ledger.settlement import trade_id
 from gridpact.ledger.settlement.score_parts import member_score_micro
 from gridpact.markets.bilateral.io.settlement import MARKET
 
 if TYPE_CHECKING:
+    from gridpact.markets.bilateral.io.contracts import ContractTable
     from gridpact.markets.bilateral.io.settlement import FileSettlement
 
 SUMS = {
@@ -23,6 +23,19 @@ SUMS = {
     "fine_shares_nano": (LineKind.FINE_SHARE,),
 }
 """The kinds of bill line in each of a member's sums; the total has all kinds."""
+_AMOUNTS = (
+    "contracted_wh",
+    "curtailed_wh",
+    "given_wh",
+    "taken_wh",
+    "delivered_wh",
+    "price_micro_per_kwh",
+    "paid_nano",
+    "seller_damages_nano",
+    "buyer_damages_nano",
+    "seller_fine_nano",
+    "buyer_fine_nano",
+)
 
 
 def sum_by_member(result: FileSettlement) -> dict[str, dict[str, int]]:
@@ -49,44 +62,27 @@ def list_scores(result: FileSettlement) -> list[dict[str, Any]]:
     ]
 
 
-def list_contracts(result: FileSettlement) -> list[dict[str, Any]]:
+def tabulate_contracts(result: FileSettlement, table: ContractTable) -> pl.DataFrame:
     """Return one row for each contract, with its delivery, payment and penalties."""
     charges_nano = result.charges_nano
     rows = []
-    for contract, delivery in result.contracts:
+    for contract, delivery in zip(result.contracts, result.deliveries, strict=True):
         trade = trade_id(MARKET, contract.start_s, delivery.contract.trade)
+        delivered_wh = delivery.counted_wh
         rows.append(
-            {
-                "start": contract.label,
-                "seller": contract.seller,
-                "buyer": contract.buyer,
-                "number": contract.number,
-                "contracted_wh": contract.energy_wh,
-                "curtailed_wh": contract.curtailed_wh,
-                "given_wh": delivery.given_wh,
-                "taken_wh": delivery.taken_wh,
-                "delivered_wh": delivery.counted_wh,
-                "price_micro_per_kwh": contract.price_micro_per_kwh,
-                "paid_nano": money_nano(contract.price_micro_per_kwh, delivery.counted_wh),
-                "seller_damages_nano": charges_nano[trade, contract.seller, LineKind.DAMAGES],
-                "buyer_damages_nano": charges_nano[trade, contract.buyer, LineKind.DAMAGES],
-                "seller_fine_nano": charges_nano[trade, contract.seller, LineKind.FINE],
-                "buyer_fine_nano": charges_nano[trade, contract.buyer, LineKind.FINE],
-            }
+            (
+                contract.energy_wh,
+                contract.curtailed_wh,
+                delivery.given_wh,
+                delivery.taken_wh,
+                delivered_wh,
+                contract.price_micro_per_kwh,
+                money_nano(contract.price_micro_per_kwh, delivered_wh),
+                charges_nano.get((trade, contract.seller, LineKind.DAMAGES), 0),
+                charges_nano.get((trade, contract.buyer, LineKind.DAMAGES), 0),
+                charges_nano.get((trade, contract.seller, LineKind.FINE), 0),
+                charges_nano.get((trade, contract.buyer, LineKind.FINE), 0),
+            )
         )
-    return rows
-
-
-def write_settled(path: Path, result: FileSettlement) -> None:
-    """Write one row per contract, with names that a spreadsheet does not take for formulas.
-
-    Raises:
-        StoreError: the file cannot be written.
-    """
-    import polars as pl
-
-    rows = [
-        row | {column: cell_text(row[column]) for column in ("seller", "buyer", "number")}
-        for row in list_contracts(result)
-    ]
-    write_output(path, pl.DataFrame(rows).write_csv().encode())
+    labels = table.labels[[contract.row for contract in result.contracts]]
+    return labels.hstack(pl.DataFrame(rows, dict.fromkeys(_AMOUNTS, pl.Int64), orient="row"))

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.output_files import write_output
-from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.energy.tables.columns import Columns
+from gridpact.energy.tables.writer import write_table
 from gridpact.ledger.days.types import Share
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.io.energies import (
@@ -21,6 +21,7 @@ from gridpact.markets.sharing.io.energies import (
     START,
     Energies,
     energy,
+    open_energies,
     read_energies,
 )
 from gridpact.markets.sharing.io.terms import PPM_PER_PERCENT
@@ -67,19 +68,20 @@ class Difference(NamedTuple):
     theirs_wh: int | None
 
 
-def read_metered(path: Path, zone: tzinfo) -> Energies:
-    """Read the meters' consumption and feed-in.
+def open_metered(data: object) -> Columns:
+    """Open a file or frame of the meters' consumption and feed-in."""
+    required = {IMPORT: energy("import"), EXPORT: energy("export")}
+    return open_energies(data, "readings", required, {SHARE: {"share_percent": PPM_PER_PERCENT}})
+
+
+def read_metered(source: Path | Columns, zone: tzinfo) -> Energies:
+    """Read the meters' consumption and feed-in, from a file or the result of `open_metered`.
 
     Raises:
-        InputError: all problems of the file. A gap in a meter's rows is a problem, because it
+        InputError: all problems of the table. A gap in a meter's rows is a problem, because it
             would distort every member's allocation.
     """
-    energies = read_energies(
-        path,
-        {IMPORT: energy("import"), EXPORT: energy("export")},
-        {SHARE: {"share_percent": PPM_PER_PERCENT}},
-        zone,
-    )
+    energies = read_energies(source if isinstance(source, Columns) else open_metered(source), zone)
     problems = []
     for name, present in zip(energies.meters, energies.present.T, strict=True):
         rows = np.flatnonzero(present)
@@ -87,7 +89,7 @@ def read_metered(path: Path, zone: tzinfo) -> Energies:
         if len(missing):
             label = energies.labels[int(rows[0] + missing[0])]
             message = f"{name} has no row for {label} (missing rows: {len(missing)})"
-            problems.append(Problem(path.name, f"{message}; add them"))
+            problems.append(Problem(energies.file, f"{message}; add them"))
     if problems:
         raise InputError(problems)
     return energies
@@ -151,14 +153,14 @@ def write_allocations(path: Path, allocations: Allocations) -> None:
     table = pl.DataFrame(
         {
             START: pl.Series(metered.labels).gather(rows),
-            METER: pl.Series(list(map(cell_text, metered.meters))).gather(columns),
+            METER: pl.Series(metered.meters).gather(columns),
             "import_wh": allocations.import_wh[rows, columns],
             "allocated_wh": allocations.allocated_wh[rows, columns],
             "export_wh": allocations.export_wh[rows, columns],
             "surplus_wh": allocations.surplus_wh[rows, columns],
         }
     )
-    write_output(path, table.write_csv().encode())
+    write_table(path, table)
 
 
 def differences(
@@ -177,7 +179,7 @@ def differences(
         InputError: all problems of the file.
     """
     quantities = {ALLOCATED: energy(ALLOCATED), SURPLUS: energy(SURPLUS)}
-    theirs = read_energies(path, {}, quantities, zone)
+    theirs = read_energies(open_energies(path, "allocation", {}, quantities), zone)
     if not theirs.amounts:
         names = " or ".join(repr(name) for forms in quantities.values() for name in forms)
         raise InputError(
