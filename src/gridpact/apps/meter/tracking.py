@@ -6,10 +6,10 @@ that ended in a jump. Every other slot is estimated or missing, and is left to t
 file. "Long" is over 70 s.
 
 A device shows the meter's value less a lag. We assume that it never shows more, that its registers
-freeze together, that it undoes a fall within a day or never, and that a new source begins with a
-true value. The lag then changes only at a fall, in the day after it, or in a standstill. A measured
-slot excludes all three, except for a standstill that ends without a jump, which misplaces at most
-that one rise.
+freeze together, that it undoes a fall within a day or never, that no load hides a fall by making
+it up in one rise, and that a new source begins with a true value. The lag then changes only at a
+fall, in the day after it, or in a standstill. A measured slot excludes all three, except for a
+standstill that ends without a jump, which misplaces at most that one rise.
 
 A load and a step back up send the same messages, so no rule tries to tell them apart:
 
