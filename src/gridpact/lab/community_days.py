@@ -119,7 +119,7 @@ def _metered_grid(name: str, trader: DayTrader, slot: int) -> GridPart:
         for kind, group in elements.items()
     }
     rate = carbon.rules.generation_mg_per_kwh * T_PER_MWH_PER_MG_PER_KWH
-    feeding = {f"generation:{name}/{load.bus}": rate for load in loads if load.p_w < 0.0}
+    feeding = {f"{name}/{load.load_id}": rate for load in loads if load.p_w < 0.0}
     return GridPart(replace(lines.network, **named), feeding)
 
 

@@ -5,7 +5,6 @@ The simulation is imported on use, because it needs the extra `outsourcing`.
 
 from __future__ import annotations
 
-import re
 import warnings
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
@@ -19,22 +18,21 @@ from typing import TYPE_CHECKING, Any, Literal
 import msgspec
 import polars as pl
 
-from gridpact.apps.api.frame_files import locate_flow, use_python_names
 from gridpact.apps.api.tracing import Factor, load_series
 from gridpact.apps.api.units import convert_units
 from gridpact.consensus.engines import REPLICA_ENGINES
-from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, install
 from gridpact.core.model.carbon import SolvedFlow
 from gridpact.core.model.trace_jobs import PROVIDERS_MAX, SUBSTATIONS_MAX, TraceMode
 from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.energy.carbon.checks import check_flow, check_intensity
+from gridpact.energy.carbon.io.flow_series import PYTHON_NAMES
 from gridpact.energy.carbon.series import trace_series
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray
-    from gridpact.energy.carbon.io.flow_series import FlowSeries
+    from gridpact.energy.carbon.io.flow_series import ArgumentNames, FlowSeries
     from gridpact.simulation.outsourcing.jobs import Hosts, OutsourcedRun
     from gridpact.simulation.outsourcing.packages import Part
 
@@ -75,7 +73,7 @@ def outsource(
 
     Args:
         flow: one snapshot, as for `trace`: a solved-flow file, a dictionary of its tables, a
-            network, or a `SolvedFlow` whose arrays have one row.
+            network in a file or from pandapower, or a `SolvedFlow` whose arrays have one row.
         t_per_mwh: emission factors, as for `trace`, but no intervals.
         providers: the behaviour of each provider; they are named `cloud-1`, `cloud-2` and so on. A
             provider is `honest`, or returns `zeros`, a result that is `scaled` up by 10 %, or one
@@ -111,20 +109,17 @@ def outsource(
         raise InputError([Problem("outsource", message)]) from error
 
     options = JobOptions(providers, mode, fee, centre_cost, ONE_CHAIN)
-    with use_python_names():
-        problems = find_problems(options)
-        try:
-            check_types(flow=(flow, PATH | Mapping | SolvedFlow))
-            with locate_flow(flow) as located:
-                series = load_series(located, t_per_mwh)
-            if series.many:
-                message = "is a series of snapshots, but a job traces one; pass a single snapshot"
-                raise InputError([Problem("flow", message)])
-            network = build_network(series)
-        except InputError as error:
-            raise InputError([*map(_rename_factor, error.problems), *problems]) from error
-        if problems:
-            raise InputError(problems)
+    problems = find_problems(options, PYTHON_NAMES)
+    try:
+        series = load_series(flow, t_per_mwh)
+        if series.many:
+            message = "is a series of snapshots, but a job traces one; pass a single snapshot"
+            raise InputError([Problem("flow", message)])
+        network = build_network(series)
+    except InputError as error:
+        raise InputError([*error.problems, *problems]) from error
+    if problems:
+        raise InputError(problems)
     for element in series.left_out:
         warnings.warn(f"left out: {element}", stacklevel=2)
     # Each substation needs a bus of its own.
@@ -140,16 +135,8 @@ def outsource(
     }
 
 
-def _rename_factor(problem: Problem) -> Problem:
-    """Replace the command's `--factor` in a problem by the entry of `t_per_mwh`."""
-    option, _, source = problem.where.partition(" ")
-    where = f"t_per_mwh[{source!r}]" if option == "--factor" else problem.where
-    message = re.sub(r"--factor (\w+)=([\d.]+)", r"t_per_mwh={'\1': \2}", problem.message)
-    return Problem(where, message, problem.code)
-
-
-def find_problems(options: JobOptions) -> list[Problem]:
-    """Return all problems of a job's options, under the names of the command's options."""
+def find_problems(options: JobOptions, names: ArgumentNames) -> list[Problem]:
+    """Return all problems of a job's options."""
     from gridpact.lab.faulty_providers import KINDS
     from gridpact.node.engine.identity import EMBEDDED
 
@@ -159,36 +146,38 @@ def find_problems(options: JobOptions) -> list[Problem]:
     choices: list[tuple[str, object, Collection[str]]] = []
     counts: list[tuple[str, object, int, int]] = []
     if _is_list(options.providers):
-        names = islice(options.providers, PROVIDERS_MAX)
-        choices += [("--providers", name, ("honest", *KINDS)) for name in names]
-        counts.append(("--providers", len(options.providers), 1, PROVIDERS_MAX))
+        behaviours = islice(options.providers, PROVIDERS_MAX)
+        choices += [("providers", name, ("honest", *KINDS)) for name in behaviours]
+        counts.append(("providers", len(options.providers), 1, PROVIDERS_MAX))
     else:
         message = f"{options.providers!r} is not a list; pass one such as ['honest', 'zeros']"
-        problems.append(Problem("--providers", message))
-    choices += [("--engine", hosts.engine, engines), ("--mode", options.mode, MODES)]
+        problems.append(Problem(names.option("providers"), message))
+    choices += [("engine", hosts.engine, engines), ("mode", options.mode, MODES)]
     if hosts.child_engine is not None:
-        choices.append(("--child-engine", hosts.child_engine, engines))
+        choices.append(("child_engine", hosts.child_engine, engines))
     problems += [
-        Problem(option, f"{value!r} is not one of: {', '.join(known)}")
+        Problem(names.option(option), f"{value!r} is not one of: {', '.join(known)}")
         for option, value, known in choices
         if not isinstance(value, str) or value not in known
     ]
     if hosts.child_engine is not None and not hosts.slaves:
         message = f"there are no child chains to run on {hosts.child_engine!r}; add --chains"
-        problems.append(Problem("--child-engine", message))
+        problems.append(Problem(names.option("child_engine"), message))
     for option, number, low, high in (
         *counts,
-        ("--substations", options.substations, 1, SUBSTATIONS_MAX),
-        ("--fee", options.fee, 0, AMOUNT_MAX),
-        ("--centre-cost", options.centre_cost, 0, AMOUNT_MAX),
+        ("substations", options.substations, 1, SUBSTATIONS_MAX),
+        ("fee", options.fee, 0, AMOUNT_MAX),
+        ("centre_cost", options.centre_cost, 0, AMOUNT_MAX),
     ):
         if isinstance(number, bool) or not isinstance(number, Integral):
             message = f"{number!r} is not an integer; pass one in {low}..{high}"
-            problems.append(Problem(option, message))
+            problems.append(Problem(names.option(option), message))
         elif not low <= int(number) <= high:
-            problems.append(Problem(option, f"{number} is not in {low}..{high}"))
+            problems.append(Problem(names.option(option), f"{number} is not in {low}..{high}"))
     if not 0.1 <= options.timeout_s <= 3_600:
-        problems.append(Problem("--timeout", f"{options.timeout_s} is not in 0.1..3600"))
+        problems.append(
+            Problem(names.option("timeout"), f"{options.timeout_s} is not in 0.1..3600")
+        )
     return problems
 
 

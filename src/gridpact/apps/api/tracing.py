@@ -7,17 +7,18 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import cached_property
 from numbers import Number
+from os import fspath
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias, cast
 
 import numpy as np
 
-from gridpact.apps.api.frame_files import locate_flow, use_python_names
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model.carbon import FlowToTrace, SolvedFlow, Trace
 from gridpact.energy.carbon import Store
 from gridpact.energy.carbon.io.flow_series import (
+    PYTHON_NAMES,
     FlowSeries,
     Intensities,
     checked_interval,
@@ -31,7 +32,7 @@ from gridpact.energy.carbon.io.solved_flow_reference import (
     parse_read_options,
 )
 from gridpact.energy.carbon.series import StoreStates, TracedPart, gains_power, trace_series
-from gridpact.simulation.reports.carbon.tables import frames_of, over_time
+from gridpact.simulation.reports.carbon.tables import build_shares_frame, frames_of, over_time
 
 if TYPE_CHECKING:
     import polars as pl
@@ -101,8 +102,13 @@ class CarbonTrace:
     stores = _frame("stores", "Each storage's content and the carbon intensity of its output.")
 
     @cached_property
+    def shares(self) -> pl.DataFrame:
+        """Power and carbon that each load gets from each source; a pair without any has no row."""
+        return build_shares_frame(self._part)
+
+    @cached_property
     def frames(self) -> dict[str, pl.DataFrame]:
-        """All tables by name."""
+        """All tables by name, except `shares`, which takes longer."""
         return frames_of(self._part)
 
     def report(self, folder: str | Path) -> Path:
@@ -122,8 +128,8 @@ def trace(
     flow: str | Path | Mapping[str, Any] | SolvedFlow,
     t_per_mwh: FloatArray | Sequence[float] | Mapping[str, Factor] | None = None,
     *,
-    imports: str | Path | None = None,
-    injections: str | Path | None = None,
+    imports: Any = None,
+    injections: Any = None,
     at: str | datetime | None = None,
     hours: float | None = None,
     meters: Literal["gross", "net"] = "gross",
@@ -132,15 +138,16 @@ def trace(
     """Trace the carbon of every bus, load, source and branch through solved power flows.
 
     Args:
-        flow: a file of solved flows, a network as `gridpact market trace` names it, or T snapshots
-            in memory. A dictionary takes that file's keys, with `buses`, `sources` and `branches`
-            as polars or pandas frames.
-        t_per_mwh: emission factors by source id, or by the groups `import` and `generation`. Each
-            is t/MWh, a (low, high) interval, or a technology such as `pv-rooftop`. In-memory
-            snapshots also accept an array of shape (G,) or (T, G).
-        imports: table with the intensity of imports over time, and its unit in the header; or a
-            folder of such files.
-        injections: CSV with load and generation over time, for a network: `start`, `bus`,
+        flow: a pandapower network, a file of solved flows, a network as `gridpact market trace`
+            names it, or T snapshots in memory. A network's saved results are traced if it has any.
+            A dictionary takes that file's keys, with `buses`, `sources` and `branches` as polars or
+            pandas frames.
+        t_per_mwh: emission factors by source id, such as `gen-0`, by `generation:BUS`, or by the
+            groups `import` and `generation`. Each is t/MWh, a (low, high) interval, or a technology
+            such as `pv-rooftop`. In-memory snapshots also accept an array of shape (G,) or (T, G).
+        imports: frame, pandas series or file with the intensity of imports over time, and its unit
+            in the column's name, such as `t_per_mwh`; or a folder of such files.
+        injections: frame or file with load and generation over time, for a network: `start`, `bus`,
             `load_mw`, and optionally `load_mvar`, `generated_mw`.
         at: start of the snapshot, or of the first one in memory; with its time zone.
         hours: duration of a snapshot, one hour by default; time series files define their own.
@@ -159,46 +166,40 @@ def trace(
 
     Source: [SUN23], section 4.1; `gridpact.energy.carbon` documents our deviations.
     """
-    check_types(
-        imports=(imports, PATH | None),
-        injections=(injections, PATH | None),
-        hours=(hours, Number | None),
-        meters=(meters, str),
-        stores=(stores, Iterable),
-    )
-    with use_python_names(), locate_flow(flow) as located:
-        series = load_series(
-            located, t_per_mwh, imports, injections, at, hours, meters, tuple(stores)
-        )
-        parts = list(trace_series(series.network, series.parts, series.stores, series.hours))
+    check_types(hours=(hours, Number | None), meters=(meters, str), stores=(stores, Iterable))
+    series = load_series(flow, t_per_mwh, imports, injections, at, hours, meters, tuple(stores))
+    parts = list(trace_series(series.network, series.parts, series.stores, series.hours))
     return CarbonTrace(join_parts(parts), series.hours, tuple(series.left_out))
 
 
 def load_series(
-    flow: str | Path | SolvedFlow,
+    flow: str | Path | Mapping[str, Any] | SolvedFlow,
     t_per_mwh: FloatArray | Sequence[float] | Mapping[str, Factor] | None,
-    imports: str | Path | None = None,
-    injections: str | Path | None = None,
+    imports: Any = None,
+    injections: Any = None,
     at: str | datetime | None = None,
     hours: float | None = None,
     meters: str = "gross",
     stores: tuple[Store, ...] = (),
 ) -> FlowSeries:
     """Load the snapshots that the arguments of `trace` describe, with their intensities."""
-    asked = parse_read_options(
-        meters,
-        None if injections is None else Path(injections),
-        None if at is None else str(at),
-        hours,
-    )
-    over_time = None if imports is None else read_intensity_series(Path(imports))
+    check_types(flow=(flow, PATH | Mapping | SolvedFlow))
+    start = None if at is None else str(at)
+    asked = parse_read_options(meters, injections, start, hours, PYTHON_NAMES)
+    over_time = None if imports is None else read_intensity_series(imports)
     for remark in over_time.remarks if over_time else ():
         warnings.warn(str(remark), stacklevel=3)
+    labels = getattr(t_per_mwh, "keys", tuple)()
+    if len(labels) and all(isinstance(label, str) for label in labels):
+        t_per_mwh = dict(cast("Mapping[str, Factor]", t_per_mwh))  # A pandas series is no Mapping.
     named = t_per_mwh if isinstance(t_per_mwh, Mapping) else {}
-    intensities = Intensities({key: _factor(key, value) for key, value in named.items()}, over_time)
+    factors = {key: _factor(key, value) for key, value in named.items()}
+    intensities = Intensities(factors, over_time, PYTHON_NAMES)
     if not isinstance(flow, SolvedFlow):
         _reject_for_files(t_per_mwh, stores)
-        return load_flow_series(str(flow), asked, intensities)
+        return load_flow_series(
+            flow if isinstance(flow, Mapping) else fspath(flow), asked, intensities
+        )
     if injections is not None:
         raise InputError([Problem("injections", "applies only to networks; omit it")])
     array = None if isinstance(t_per_mwh, Mapping) else t_per_mwh
@@ -219,7 +220,7 @@ def _reject_for_files(t_per_mwh: object, stores: tuple[Store, ...]) -> None:
 
 
 def _factor(name: str, value: Any) -> tuple[float, float]:
-    where = f"t_per_mwh[{name!r}]"
+    where = PYTHON_NAMES.factor(name)
     if isinstance(value, str):
         return technology_factor(value, where)
     try:

@@ -1,4 +1,4 @@
-"""Parser for the files that pandapower's `to_json` writes; it does not need pandapower.
+"""Reader for pandapower's networks, in memory or saved by `to_json`; it does not need pandapower.
 
 The file is a JSON object with one nested JSON string per data frame, written by pandas with
 `orient="split"`. Early 2.x releases also nest the whole network in such a string.
@@ -8,12 +8,15 @@ The file is a JSON object with one nested JSON string per data frame, written by
 from __future__ import annotations
 
 import json
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.energy.grid.pandapower_tables import Frames, network_of_frames
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from gridpact.core.model.grid import Network
 
 OLDEST_MAJOR = 2
@@ -22,21 +25,55 @@ DEFAULT_HZ = 50.0
 REMEDY = "save it again with pandapower.to_json(net, file) of pandapower 2 or 3"
 
 
+@dataclass(frozen=True, slots=True)
+class PandapowerNet:
+    """The content of a pandapower network."""
+
+    reference: str
+    """Name of the network in messages."""
+    frames: Frames
+    values: Mapping[str, Any]
+    """All unconverted values by name, such as `f_hz` and `converged`."""
+
+    @property
+    def has_results(self) -> bool:
+        """Whether the network holds a solved power flow or optimal power flow."""
+        is_solved = self.values.get("converged") or self.values.get("OPF_converged")
+        return bool(is_solved and self.frames.get("res_bus"))
+
+    def build_network(self) -> Network:
+        """Return the input of gridpact's power flow, or raise InputError with all problems."""
+        hertz = self.values.get("f_hz", DEFAULT_HZ)
+        if isinstance(hertz, bool) or not isinstance(hertz, int | float) or not 0 < hertz < 1000:
+            message = f"{shown(hertz)} is not a frequency; allowed: a number from 0 to 1000"
+            raise InputError([Problem(f"{self.reference}: f_hz", f"{message}; correct it")])
+        return network_of_frames(self.frames, float(hertz), self.reference)
+
+
+def convert_net(net: Mapping[str, Any], reference: str) -> PandapowerNet:
+    """Convert a network in memory, with the cells that its file would have."""
+    frames = {
+        name: rows_of_frame(table.to_json(orient="split", double_precision=15, default_handler=str))
+        for name, table in net.items()
+        if hasattr(table, "columns") and len(table)
+    }
+    return PandapowerNet(reference, frames, net)
+
+
 def load_pandapower_json(text: str, reference: str) -> Network:
     """Read a network from a pandapower 2 or 3 file.
 
     Raises:
         InputError: all problems in the file, by table and index.
     """
-    frames, values = read_frames(text, reference)
-    return network_of_frames(frames, float(values.get("f_hz", DEFAULT_HZ)), reference)
+    return read_net(text, reference).build_network()
 
 
-def read_frames(text: str, reference: str) -> tuple[Frames, dict[str, Any]]:
-    """Return the tables of a pandapower file, and all its unconverted values by name.
+def read_net(text: str, reference: str) -> PandapowerNet:
+    """Read the content of a pandapower file.
 
     Raises:
-        InputError: the file, one of its tables or its frequency is invalid.
+        InputError: the file or one of its tables is invalid.
     """
     net = _parse_net(text, reference)
     frames: Frames = {}
@@ -49,13 +86,9 @@ def read_frames(text: str, reference: str) -> tuple[Frames, dict[str, Any]]:
         except ValueError as error:
             message = f"is not a table of pandapower: {error}; {REMEDY}"
             problems.append(Problem(f"{reference}: {name}", message))
-    hertz = net.get("f_hz", DEFAULT_HZ)
-    if isinstance(hertz, bool) or not isinstance(hertz, int | float) or not 0 < hertz < 1000:
-        message = f"{shown(hertz)} is not a frequency; allowed: a number from 0 to 1000; correct it"
-        problems.append(Problem(f"{reference}: f_hz", message))
     if problems:
         raise InputError(problems)
-    return frames, net
+    return PandapowerNet(reference, frames, net)
 
 
 def rows_of_frame(frame: object, orient: str = "split") -> list[dict[str, Any]]:

@@ -61,6 +61,8 @@ REMEDIES = {
     "ward": "replace it by a load and a shunt",
     "xward": "replace it by a load and a shunt",
 }
+UNSUPPORTED = "unsupported_element"
+"""Code of the problems that only gridpact's own power flow has."""
 SWITCH_KINDS = {"b": SwitchKind.BUS, "l": SwitchKind.LINE, "t": SwitchKind.TRANSFORMER}
 ELEMENT_IDS = {"b": "bus", "l": "line", "t": "transformer"}
 EQUAL_LEAKAGE = 0.5
@@ -103,7 +105,7 @@ def network_of_frames(frames: Frames, frequency_hz: float, reference: str) -> Ne
             _read_switch(row) for row in tables.get("switch", []) if row.text("et", "") != "t3"
         ),
         shunts=tuple(_read_shunt(row) for row in tables.get("shunt", [])),
-        loads=tuple(_read_loads(tables)),
+        loads=tuple(read_loads(tables)),
         unsupported=tuple(source.unsupported),
     )
     check_network(network, source)
@@ -131,12 +133,14 @@ def _check_supported(
         elif name != "gen":
             remedy = REMEDIES.get(name, "remove it")
             row.problem(
-                f"{name} is in service, but not supported; {remedy}, or set it out of service"
+                f"{name} is in service, but not supported; {remedy}, or set it out of service",
+                UNSUPPORTED,
             )
         elif not row.flag("slack", default=False):
             row.problem(
                 "a generator that controls its voltage is in service, but not supported; replace "
-                "it by a static generator, or set it out of service"
+                "it by a static generator, or set it out of service",
+                UNSUPPORTED,
             )
     if skipped:
         reason = "of transformers with three windings" if name == "switch" else "out of service"
@@ -233,10 +237,14 @@ def _reject_unsupported_taps(row: Row) -> None:
         if row.has_value(column) and row.flag(column):
             row.problem(
                 f"{column} is true, and impedances that depend on the tap are not supported; "
-                "write the values at the present tap into the transformer and set it to false"
+                "write the values at the present tap into the transformer and set it to false",
+                UNSUPPORTED,
             )
     if row.has_value("tap2_pos") and row.number("tap2_pos") != row.number("tap2_neutral", 0):
-        row.problem("a second tap changer is not supported; put tap2_pos into its neutral position")
+        row.problem(
+            "a second tap changer is not supported; put tap2_pos into its neutral position",
+            UNSUPPORTED,
+        )
 
 
 def _note_leakage(row: Row, source: Source) -> None:
@@ -261,7 +269,8 @@ def _read_switch(row: Row) -> Switch:
     if et == "b" and closed and row.number("z_ohm", 0, low=0) > 0:
         row.problem(
             f"z_ohm = {row.number('z_ohm'):g}: closed switches with an impedance are not "
-            "supported; set it to 0, or replace the switch by a line"
+            "supported; set it to 0, or replace the switch by a line",
+            UNSUPPORTED,
         )
     return Switch(
         switch_id=_read_id(row, "switch"),
@@ -276,7 +285,10 @@ def _read_shunt(row: Row) -> Shunt:
     """Read a shunt; its power is per step at its own rated voltage, and MW / kV^2 gives S."""
     voltage_squared = row.number("vn_kv", low=POSITIVE) ** 2
     if row.has_value("step_dependency_table") and row.flag("step_dependency_table"):
-        row.problem("step_dependency_table is true, which is not supported; write p_mw and q_mvar")
+        row.problem(
+            "step_dependency_table is true, which is not supported; write p_mw and q_mvar",
+            UNSUPPORTED,
+        )
     step = row.number("step", 1, low=0)
     return Shunt(
         shunt_id=_read_id(row, "shunt"),
@@ -287,7 +299,7 @@ def _read_shunt(row: Row) -> Shunt:
     )
 
 
-def _read_loads(tables: dict[str, list[Row]]) -> list[NominalLoad]:
+def read_loads(tables: dict[str, list[Row]]) -> list[NominalLoad]:
     """Read all in-service elements with a specified power, summing the three phases."""
     loads = []
     one_phase = [f"_{phase}_" for phase in "abc"]

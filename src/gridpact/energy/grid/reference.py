@@ -10,8 +10,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import InputError, Problem, closest, install, shown
 from gridpact.core.files import read_text
 from gridpact.energy.grid.csv_folder import COLUMNS, load_csv_folder
-from gridpact.energy.grid.pandapower_json import load_pandapower_json, rows_of_frame
-from gridpact.energy.grid.pandapower_tables import network_of_frames
+from gridpact.energy.grid.pandapower_json import convert_net, load_pandapower_json
 from gridpact.energy.grid.pgm_json import load_pgm_json
 from gridpact.energy.tables.limits import BYTES_MAX
 
@@ -95,14 +94,9 @@ def _load_simbench(code: str, reference: str) -> Network:
         raise InputError([Problem(reference, message)])
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # simbench uses deprecated pandas features.
-        net = simbench.get_simbench_net(code)
-    frames = {
-        name: rows_of_frame(table.to_json(orient="split", double_precision=15, default_handler=str))
-        for name, table in net.items()
-        if hasattr(table, "columns")
-    }
+        net = convert_net(simbench.get_simbench_net(code), reference)
     # simbench does not set the tap changer type, and without it pandapower 3 ignores the taps.
-    for transformer in frames.get("trafo", []):
+    for transformer in net.frames.get("trafo", []):
         if transformer.get("tap_changer_type") is None:
             transformer["tap_changer_type"] = "Ratio"
-    return network_of_frames(frames, float(net["f_hz"]), reference)
+    return net.build_network()

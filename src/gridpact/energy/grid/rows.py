@@ -36,9 +36,9 @@ class Source:
     buses_complete: bool = True
     """Whether all bus rows were readable; only then is an unknown bus reported as missing."""
 
-    def add(self, where: str, message: str) -> None:
+    def add(self, where: str, message: str, code: str = "") -> None:
         """Record a problem."""
-        self.problems.append(Problem(where, message))
+        self.problems.append(Problem(where, message, code))
 
     def short(self, where: str) -> str:
         """Strip the leading file name from the location of a problem, to shorten messages."""
@@ -63,9 +63,9 @@ class Row:
         self.where = where
         """Location in messages: file and line, or file and element."""
 
-    def problem(self, message: str) -> None:
+    def problem(self, message: str, code: str = "") -> None:
         """Record a problem with this row."""
-        self._source.add(self.where, message)
+        self._source.add(self.where, message, code)
 
     def has(self, column: str) -> bool:
         """Return whether the table has `column`, even if this row has no value in it."""
@@ -102,6 +102,9 @@ class Row:
 
         If `high` is infinite, the value may be too, as for an unlimited rating or an ideal source.
         """
+        cell = self._values.get(column)
+        if type(cell) is float and low <= cell <= high:  # Formatting `allowed` takes far longer.
+            return cell
         allowed = f"a number from {low:g} to {high:g}"
         if not self.has_value(column):
             absent = self._use_default(column, allowed, default)
@@ -125,6 +128,9 @@ class Row:
         self, column: str, default: int | None = None, *, low: int, high: int = 10**9
     ) -> int:
         """Read an integer from `low` to `high`; the value is required unless there is a default."""
+        cell = self._values.get(column)
+        if type(cell) is int and low <= cell <= high:
+            return cell
         allowed = f"a whole number from {low} to {high}"
         if not self.has_value(column):
             return self._use_default(column, allowed, default) or 0

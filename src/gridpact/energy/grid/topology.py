@@ -123,10 +123,10 @@ def unsupplied(network: Network) -> tuple[Problem, ...]:
         buses = [network.buses[index].bus_id for index in np.flatnonzero(topology.island == root)]
         loads = [load for bus in buses for load in at_bus.get(bus, ())]
         noun = "bus" if len(buses) == 1 else "buses"
-        for_loads = f" for {_format_ids(loads)}" if loads else ""
+        for_loads = f" for {format_ids(loads)}" if loads else ""
         problems.append(
             Problem(
-                f"{network.reference}: {noun} {_format_ids(buses)}",
+                f"{network.reference}: {noun} {format_ids(buses)}",
                 f"no path to an external grid: no supply{for_loads}, and members there cannot "
                 "trade; close a switch, add a line or an external grid",
             )
@@ -134,6 +134,7 @@ def unsupplied(network: Network) -> tuple[Problem, ...]:
     return tuple(problems)
 
 
-def _format_ids(ids: list[str]) -> str:
+def format_ids(ids: list[str]) -> str:
+    """List the first ids, and count the others."""
     more = f" and {len(ids) - LISTED_IDS_MAX} more" if len(ids) > LISTED_IDS_MAX else ""
     return ", ".join(ids[:LISTED_IDS_MAX]) + more

@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
+    from gridpact.energy.tables.table import Table
+
 OPEN_METEO = re.compile("(?i)utc.offset.seconds")
 """The mark of Open-Meteo above a table."""
 _JSON_TABLES = ("data", "records", "history", "hourly", "tmy_hourly", "minutely_15", "daily")
@@ -150,7 +152,11 @@ def read_columns(
     if path.suffix.lower() == ".zip":
         message = "is an archive; unpack it and name its table, such as DWD's produkt_*.txt"
         raise InputError([Problem(path.name, message)])
-    table = open_table(path, delimiter, known)
+    return convert_table(open_table(path, delimiter, known), known, last_required)
+
+
+def convert_table(table: Table, known: Sequence[str], last_required: str) -> Columns:
+    """Return the columns of an open table, as `read_columns` does."""
     for repeated in missing_columns(table, table.repeated.keys() & known).values():
         raise InputError([Problem(table.name, repeated)])
     if last_required in table.header:

@@ -89,7 +89,7 @@ class GridPart(msgspec.Struct, frozen=True, tag=True):
 
     network: Network
     t_per_mwh: dict[str, float]
-    """Carbon intensity of the sources at these buses, keyed by their `flow_to_trace` IDs."""
+    """Carbon intensity of the sources at these buses, keyed by their ids."""
 
     @property
     def buses(self) -> list[str]:
@@ -115,7 +115,7 @@ class GridPart(msgspec.Struct, frozen=True, tag=True):
             for name, bus_field in PLACES.items()
         }
         network = replace(self.network, **elements)
-        sources = {f"generation:{bus}" for bus in buses}
+        sources = {load.load_id for load in network.loads}
         sources.update(grid.external_grid_id for grid in network.external_grids)
         rates = {name: rate for name, rate in self.t_per_mwh.items() if name in sources}
         return GridPart(network, rates)

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import pandas as pd
 import polars as pl
 import pytest
 from tests.unit.energy.carbon.flows import make_flow, stack_flows
@@ -117,6 +118,70 @@ def test_a_plant_that_rests_is_a_source_all_the_same(
     assert sums["lost_mw"].min() > 0.00009  # the shunt of 100 W
 
 
+@pytest.mark.parametrize("form", ["pandas", "index", "polars", "zone in the name"])
+def test_frames_of_injections_and_imports_equal_their_files(form: str, tmp_path: Path) -> None:
+    grid = grid_folder(tmp_path)
+    starts = pd.date_range("2024-10-27 01:00", periods=4, freq="h", tz="Europe/Berlin")
+    loads: Any = pd.DataFrame({"start": starts, "bus": "b", "load_mw": np.arange(1, 5) / 700})
+    imports: Any = pd.Series([0.1 + 0.2, 0.4, 0.25, 0.5], index=starts, name="t_per_mwh")
+    files = {"injections": tmp_path / "in.csv", "imports": tmp_path / "imports.csv"}
+    loads.to_csv(files["injections"], index=False)
+    imports.to_csv(files["imports"], index_label="start")
+    if form == "index":
+        loads = loads.set_index("start").rename_axis(None).rename(columns=str.upper).assign(note=1)
+    elif form == "polars":
+        loads, imports = (pl.read_csv(file, try_parse_dates=True) for file in files.values())
+    elif form == "zone in the name":
+        loads["start (Europe/Berlin)"] = loads.pop("start").dt.tz_localize(None)
+    result = gridpact.trace(grid, injections=loads, imports=imports)
+    assert result.loads.equals(gridpact.trace(grid, **files).loads)
+    assert result.snapshots["start_utc"].to_list() == list(starts.tz_convert("UTC"))
+    assert result.buses.filter(bus="b")["t_per_mwh"].to_list() == pytest.approx(
+        [0.3, 0.4, 0.25, 0.5]
+    )
+
+
+def test_a_faulty_frame_is_reported_by_its_argument_and_column(tmp_path: Path) -> None:
+    grid = grid_folder(tmp_path)
+    loads = pd.DataFrame({"start": "2024-06-01T12:00Z", "bus": ["b", "x", "y"], "load_mw": 0.001})
+    naive = loads.head(1).assign(start=pd.Timestamp("2024-06-01 12:00"))
+    for arguments, where in (
+        ({"injections": loads}, "injections.bus"),
+        ({"injections": loads.head(0)}, "injections"),
+        ({"injections": naive}, "injections"),
+        ({"injections": [1]}, "injections"),
+        ({"imports": loads}, "imports"),
+        ({"imports": loads.head(0)}, "imports"),
+        ({"imports": pd.Series([0.4])}, "imports"),
+        ({"imports": 0.4}, "imports"),
+    ):
+        with pytest.raises(InputError) as caught:
+            gridpact.trace(grid, {"import": 0.4}, **arguments)
+        assert [problem.where for problem in caught.value.problems] == [where]
+
+
+def test_shares_follow_each_snapshot_and_omit_sources_that_do_not_arrive() -> None:
+    sources = [("gas", "a", 6.0), ("wind", "b", 2.0)]
+    east = make_flow([("a", "b", 2.0, -2.0)], sources, [("mill", "a", 4.0), ("town", "b", 4.0)])
+    west = make_flow([("a", "b", -2.0, 2.0)], sources, [("mill", "a", 8.0), ("town", "b", 0.0)])
+    factors = pd.Series({"wind": 0.0, "gas": (0.4, 0.5)})
+    result = gridpact.trace(stack_flows([east, west]), factors)
+    assert result.shares.drop("start_utc").rows() == [
+        (0, "mill", "gas", 4.0, 1.6, 2.0),
+        (0, "town", "gas", 2.0, 0.8, 1.0),
+        (0, "town", "wind", 2.0, 0.0, 0.0),
+        (1, "mill", "gas", 6.0, pytest.approx(2.4), 3.0),
+        (1, "mill", "wind", 2.0, 0.0, 0.0),
+    ]
+
+
+def test_a_unit_may_have_the_id_of_an_external_grid(tmp_path: Path) -> None:
+    (grid_folder(tmp_path) / "generators.csv").write_text("generator,bus,p_w\ngrid,b2,4000\n")
+    result = gridpact.trace(tmp_path, {"grid": 0.4, "generation:b2": 0.1})
+    assert result.low.flow.network.source_ids == ("grid", "unit:grid")
+    assert result.low.source_t_per_mwh.tolist() == [[0.4, 0.1]]
+
+
 def examples(page: str, holding: str) -> list[str]:
     """Blocks of a page of the documentation that hold some text."""
     text = (Path(__file__).parents[4] / "docs" / page).read_text(encoding="utf-8")
@@ -192,7 +257,7 @@ def test_a_page(tmp_path: Path) -> None:
         ),
         ({"t_per_mwh": {"g": 400}}, r"t_per_mwh\['g'\]: 400..400 is not allowed"),
         ({"t_per_mwh": {"g": (0.5, 0.4)}}, r"t_per_mwh\['g'\]: 0.5..0.4 is not allowed"),
-        ({"t_per_mwh": {"h": 0.4}}, "factor h: names no source here"),
+        ({"t_per_mwh": {"h": 0.4}}, r"t_per_mwh\['h'\]: names no source here"),
         ({"t_per_mwh": None}, "source g: has no intensity"),
     ],
 )
@@ -208,12 +273,12 @@ def test_what_files_do_not_take(tmp_path: Path) -> None:
     with pytest.raises(InputError, match="stores: apply only to in-memory flows"):
         gridpact.trace(path, stores=[BATTERY])
     (tmp_path / "imports.csv").write_text(IMPORTS, encoding="utf-8")
-    with pytest.raises(InputError, match=r"^imports: needs --at"):
+    with pytest.raises(InputError, match=r"^imports: needs at"):
         gridpact.trace(path, imports=tmp_path / "imports.csv")
     many = lines(tmp_path, charge_cycle())
     with pytest.raises(InputError, match=r"at: has no meaning here.*\nhours: has no meaning here"):
         gridpact.trace(many, at="2024-06-01T12:00:00Z", hours=1.0)
-    with pytest.raises(InputError, match="factor battery: names a store"):
+    with pytest.raises(InputError, match=r"t_per_mwh\['battery'\]: names a store"):
         gridpact.trace(many, {"battery": 0.1})
 
 

@@ -88,8 +88,8 @@ def test_a_package_has_its_own_part_and_no_more() -> None:
         network = part.network
         assert buses.issuperset(load.bus for load in network.loads)
         assert buses.issuperset(line.from_bus for line in network.lines)
-        assert {name.removeprefix("generation:") for name in part.t_per_mwh} <= {
-            *buses,
+        assert set(part.t_per_mwh) <= {
+            *(load.load_id for load in network.loads),
             *(grid.external_grid_id for grid in network.external_grids),
         }
     assert sorted(bus for part in parts for bus in part.buses) == sorted(whole.buses)

@@ -86,7 +86,7 @@ def outsource(
     then `gridpact ledger audit out/traced`
     """
     from gridpact.apps.api import outsourcing
-    from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
+    from gridpact.energy.carbon.io.flow_series import COMMAND_NAMES, Intensities, parse_factor
     from gridpact.energy.carbon.io.solved_flow_reference import ReadOptions, load_flow_series
     from gridpact.simulation.outsourcing.jobs import Hosts
 
@@ -95,7 +95,7 @@ def outsource(
     options = outsourcing.JobOptions(
         behaviours, mode, fee, centre_cost, hosts, substations, timeout_s, seed
     )
-    if problems := outsourcing.find_problems(options):
+    if problems := outsourcing.find_problems(options, COMMAND_NAMES):
         raise InputError(problems)
     target = _choose_folder(out)
     factors = dict(parse_factor(text) for text in factor or [])

@@ -6,7 +6,7 @@ from the time series of import intensity.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -30,6 +30,24 @@ KIND_NAMES = {"import": SourceKind.IMPORT, "generation": SourceKind.GENERATION}
 
 
 @dataclass(frozen=True, slots=True)
+class ArgumentNames:
+    """How messages name the options of a command, or the arguments of a Python function."""
+
+    option: Callable[[str], str]
+    """The name of an option, from its name in Python."""
+    factor: Callable[[str], str]
+    """The name of a source's factor, from the source's id."""
+    example: Callable[[str], str]
+    """An example that gives a source 0.4 t/MWh."""
+
+
+COMMAND_NAMES = ArgumentNames(
+    lambda name: "--" + "-".join(name.split("_")), "--factor {}".format, "--factor {}=0.4".format
+)
+PYTHON_NAMES = ArgumentNames(str, "t_per_mwh[{!r}]".format, "t_per_mwh={{{!r}: 0.4}}".format)
+
+
+@dataclass(frozen=True, slots=True)
 class Intensities:
     """Carbon intensities given separately from the flow file."""
 
@@ -40,6 +58,7 @@ class Intensities:
     """
     imports: IntensitySeries | None = None
     """Time series for all imports; it overrides `factors["import"]` but not a source's factor."""
+    names: ArgumentNames = COMMAND_NAMES
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,12 +110,13 @@ def _fill_batch(
 ) -> FlowToTrace:
     """Give each source its own factor, else that of its kind, else the value in the file."""
     network = part.flow.network
+    names = intensities.names
     low, high = part.low_t_per_mwh.copy(), part.high_t_per_mwh.copy()
     factors: dict[str, tuple[FloatArray | float, FloatArray | float]] = {**intensities.factors}
     if intensities.imports is not None:
         if part.start_s is None:
-            message = "needs --at, the start of the snapshot; give both"
-            raise InputError([Problem("--imports", message)])
+            message = f"needs {names.option('at')}, the start of the snapshot; give both"
+            raise InputError([Problem(names.option("imports"), message)])
         means = intensities.imports.require_means(part.start_s.tolist(), length_s)
         over_time = np.array(means) / MG_PER_KWH_PER_T_PER_MWH
         factors["import"] = over_time, over_time
@@ -111,7 +131,7 @@ def _fill_batch(
             low[:, column], high[:, column] = factors[chosen]
     known = [*KIND_NAMES, *(name for name in network.source_ids if name not in store_ids)]
     problems = [
-        Problem(f"--factor {name}", _explain_unused_factor(name, known, store_ids))
+        Problem(names.factor(name), _explain_unused_factor(name, known, store_ids))
         for name in factors
         if name not in used and name not in KIND_NAMES
     ]
@@ -120,7 +140,7 @@ def _fill_batch(
         if network.source_ids[column] in store_ids:
             continue
         kind = "import" if network.source_kind[column] == SourceKind.IMPORT else "generation"
-        message = f"has no intensity; give it, as in --factor {kind}=0.4, in t/MWh"
+        message = f"has no intensity; give it, as in {names.example(kind)}, in t/MWh"
         problems.append(Problem(f"source {network.source_ids[column]}", message))
     if problems:
         raise InputError(problems)

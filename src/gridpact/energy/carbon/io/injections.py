@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 from unicodedata import normalize
 
 import numpy as np
@@ -18,23 +18,19 @@ import polars as pl
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.carbon.io.solved_flow_elements import POWER_MAX_MW
-from gridpact.energy.series.columns import Columns
+from gridpact.energy.series.columns import Columns as TextColumns
 from gridpact.energy.series.times import find_usual_step_s, read_starts
+from gridpact.energy.tables.columns import Columns
 from gridpact.energy.tables.dictionary_text import split_distinct
 from gridpact.energy.tables.instants import instant_s
-from gridpact.energy.tables.problems import ProblemLog
-from gridpact.energy.tables.reader import open_table
-from gridpact.energy.tables.table import missing_columns
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
-    from pathlib import Path
 
     from numpy.typing import NDArray
 
     from gridpact.core.model.carbon import FloatArray, IntArray
     from gridpact.core.model.grid import Bus
-    from gridpact.energy.tables.table import Table
 
     BoolArray = NDArray[np.bool_]
 
@@ -95,26 +91,23 @@ class Injections:
             yield InjectedPart(starts, *tables)
 
 
-def read_injections(path: Path, buses: Sequence[Bus]) -> Injections:
-    """Read an injections file for the buses of a network, which it names by id or by name.
+def read_injections(data: Any, buses: Sequence[Bus]) -> Injections:
+    """Read a file or frame of injections for a network's buses, which it names by id or by name.
 
     Raises:
         InputError: a column is missing, a row has an unknown bus or no valid time, the times are
             unevenly spaced, or no snapshot is valid.
     """
-    table = open_table(path, known_columns=("start", "bus", *POWERS))
-    problem_log = ProblemLog(table.name, table.row_term)
-    frame = _read_rows(table, problem_log)
-    bus = _find_buses(frame, buses, problem_log)
-    start_s = _read_starts(table, frame, bus, problem_log)
-    if problem_log.count:
-        raise InputError(problem_log.problems())
+    table = _select_columns(data)
+    bus = _find_buses(table, buses)
+    start_s = _read_starts(table, bus)
+    table.check()
     step_s = _find_step_s(table.name, np.unique(start_s))
-    powers, faults = _read_powers(frame, bus, start_s)
+    powers, faults = _read_powers(table, bus, start_s)
     remarks = []
     for cause, rows in faults.items():
         row = int(rows[start_s[rows].argmin()])
-        example = f"{problem_log.place(frame['line'][row])}, bus {frame['bus'][row].strip()}"
+        example = f"{table.locate(row)}, bus {table['bus'][row]}"
         remarks.append(f"{describe_slots(np.unique(start_s[rows]))}: {cause}; see {example}")
     is_valid = ~np.isin(start_s, start_s[np.concatenate([np.empty(0, int), *faults.values()])])
     if not is_valid.any():
@@ -165,76 +158,76 @@ def _normalise(name: str) -> str:
     return normalize("NFC", " ".join(name.split()))
 
 
-def _name_time_column(table: Table) -> str:
-    """Return the column `start`, whose name may go on with a zone."""
+def _select_columns(data: Any) -> Columns:
+    """Load `start`, whose name may go on with a zone, `bus` and the table's columns of powers."""
+    table = Columns(data, "injections", ("start", "bus", *POWERS))
     with_zone = (name for name in table.header if name.lower().startswith(("start (", "start [")))
-    return "start" if table.column_index("start") >= 0 else next(with_zone, "start")
+    required = {"start": ["start", *with_zone], "bus": ["bus"], "load_mw": ["load_mw"]}
+    if table.file:
+        last = max(table.file.column_index(name) for names in required.values() for name in names)
+        table.file.fields_min = last + 1
+    else:
+        required["start"].append("index")  # pandas' times need no name.
+    table.select(required, {name: [name] for name in POWERS[1:]})
+    if not len(table):
+        table.check()
+        raise InputError([Problem(table.name, "has no rows; add one for each start and bus")])
+    return table
 
 
-def _read_rows(table: Table, problem_log: ProblemLog) -> pl.DataFrame:
-    """Return `line`, `start`, `bus` and the file's columns of powers, without blank rows."""
-    required = [_name_time_column(table), "bus", "load_mw"]
-    names = required + [name for name in POWERS[1:] if table.column_index(name) >= 0]
-    if missing := missing_columns(table, names):
-        where = problem_log.locate(table.header_line or 1)
-        raise InputError([Problem(where, message) for message in missing.values()])
-    table.fields_min = max(map(table.column_index, required)) + 1
-    frame, _ = table.compact_rows(names, problem_log)
-    frame.columns = ["line", "start", *names[1:]]
-    frame = frame.fill_null("").filter(pl.any_horizontal(pl.exclude("line") != ""))
-    if frame.is_empty():
-        problem_log.note_file("has no rows; add one for each start and bus")
-        raise InputError(problem_log.problems())
-    return frame
-
-
-def _find_buses(frame: pl.DataFrame, buses: Sequence[Bus], problem_log: ProblemLog) -> IntArray:
+def _find_buses(table: Columns, buses: Sequence[Bus]) -> IntArray:
     """Return each row's bus index, and report each unknown name at its first row."""
     known = index_buses(buses)
-    names, codes = split_distinct(frame["bus"])
+    names, codes = split_distinct(table["bus"])
     first_rows = np.unique(codes, return_index=True)[1].tolist()
     indices = []
+    faults = {}
     for name, row in zip(names.str.strip_chars(), first_rows, strict=True):
         matches = known.get(name) or known.get(_normalise(name), [])
         indices.append(matches[0] if matches else -1)
         if not matches:
             hint = closest(name, known) or "; give its id or its name"
-            problem_log.note(frame["line"][row], f"bus {shown(name)} is not in the network{hint}")
+            faults[row] = f"bus {shown(name)} is not in the network{hint}"
         elif len(matches) > 1:
             ids = ", ".join(buses[index].bus_id for index in matches[:BUSES_SHOWN])
-            message = f"several buses are named {shown(name)}; give one of the ids {ids}"
-            problem_log.note(frame["line"][row], message)
+            faults[row] = f"several buses are named {shown(name)}; give one of the ids {ids}"
+    _report_faults(table, "bus", faults)
     bus: IntArray = np.array(indices)[codes]
     return bus
 
 
-def _read_starts(
-    table: Table, frame: pl.DataFrame, bus: IntArray, problem_log: ProblemLog
-) -> IntArray:
+def _report_faults(table: Columns, key: str, faults: dict[int, str]) -> None:
+    table.report(key, np.isin(np.arange(len(table)), list(faults)), faults.__getitem__)
+
+
+def _read_starts(table: Columns, bus: IntArray) -> IntArray:
     """Return each row's start in Unix seconds, and report the rows without one."""
-    labels, codes = split_distinct(frame["start"])
+    if "start" in table.zones and not table["start"].has_nulls():
+        return table["start"].dt.epoch("s").to_numpy()
+    labels, codes = split_distinct(table["start"])
     labels = labels.str.strip_chars()
     instants_s = list(map(instant_s, labels))
     if None not in instants_s:
         start_s: IntArray = np.array(instants_s)[codes]
         return start_s
-    if problem_log.count:  # The rows of unknown buses cannot be told apart.
-        raise InputError(problem_log.problems())
+    table.check()  # The rows of unknown buses cannot be told apart.
     # Only the order of one bus's rows tells the two passes of a repeated hour apart.
     start_s = np.zeros(len(bus), np.int64)
     starts_by_labels: dict[bytes, list[int]] = {}
-    name, title = _name_time_column(table), "\n".join(filter(None, table.preamble))
+    units = table.file.units if table.file else {}
+    title = "\n".join(filter(None, table.file.preamble if table.file else ()))
+    faults: dict[int, str] = {}
     for rows in _group_rows(bus):
         key = codes[rows].tobytes()
         if key not in starts_by_labels:
-            cells = {name: labels.gather(codes[rows]).to_list(), "power": ["1"] * len(rows)}
-            lines = frame["line"].gather(rows).to_list()
-            columns = Columns(table.name, cells, lines, table.units, title)
+            texts = labels.gather(codes[rows]).to_list()
+            cells = {table.names["start"]: texts, "power": ["1"] * len(rows)}
+            columns = TextColumns(table.name, cells, rows.tolist(), units, title)
             times_s, _ = read_starts(columns, "power")
-            for line, fault in columns.faults.items():
-                problem_log.note(line, fault)
+            faults |= columns.faults
             starts_by_labels[key] = [times_s.get(row, 0) for row in range(len(rows))]
         start_s[rows] = starts_by_labels[key]
+    _report_faults(table, "start", faults)
     return start_s
 
 
@@ -261,19 +254,21 @@ def _find_step_s(file: str, starts_s: IntArray) -> int | None:
 
 
 def _read_powers(
-    frame: pl.DataFrame, bus: IntArray, start_s: IntArray
+    table: Columns, bus: IntArray, start_s: IntArray
 ) -> tuple[FloatArray, dict[str, IntArray]]:
     """Return the signed powers, shape (3, N), and the faulty rows by cause."""
     powers = np.zeros((len(POWERS), len(bus)))
     faults = {}
     for column, name in zip(powers, POWERS, strict=True):
-        if name not in frame.columns:
+        if name not in table:
             continue
-        # No bus has thousands of MW written with a separator, so a comma marks decimals.
-        cells = frame[name].cast(pl.String).str.strip_chars()
-        cells = cells.str.replace_many([",", "\u2212"], [".", "-"])
+        cells = table[name]
+        if not cells.dtype.is_numeric():
+            # No bus has thousands of MW written with a separator, so a comma marks decimals.
+            cells = cells.cast(pl.String).str.replace_many([",", "\u2212"], [".", "-"])
         numbers = cells.cast(pl.Float64, strict=False).to_numpy()
-        is_valid, is_empty = np.abs(numbers) <= POWER_MAX_MW, (cells == "").to_numpy()
+        is_valid = np.abs(numbers) <= POWER_MAX_MW
+        is_empty = cells.is_null().to_numpy()
         column[is_valid] = numbers[is_valid]
         cause = f"{name} is not a number from {-POWER_MAX_MW:,.0f} to {POWER_MAX_MW:,.0f}"
         faults[cause] = np.flatnonzero(~is_valid & ~is_empty)

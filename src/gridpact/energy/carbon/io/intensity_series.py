@@ -9,7 +9,9 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from typing import TYPE_CHECKING
+from os import PathLike
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 from unicodedata import normalize
 
 import numpy as np
@@ -24,7 +26,6 @@ from gridpact.energy.tables.timestamps import looks_like_a_time, looks_like_nume
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
-    from pathlib import Path
 
     from gridpact.core.model.carbon import FloatArray, IntArray
     from gridpact.energy.series.columns import Columns
@@ -143,8 +144,8 @@ def is_intensity_series(path: Path, has_readings: Callable[[], bool] = lambda: T
     return (starts_with_time and not has_energy) or not has_readings()
 
 
-def read_intensity_series(path: Path, *, checks_unit: bool = True) -> IntensitySeries:
-    """Read a series of intensities from a table, a JSON file, or a folder of such files.
+def read_intensity_series(data: Any, *, checks_unit: bool = True) -> IntensitySeries:
+    """Read a series of intensities from a frame, a table, a JSON file, or a folder of such files.
 
     Where a folder's files overlap, the one whose name sorts last counts.
 
@@ -155,13 +156,17 @@ def read_intensity_series(path: Path, *, checks_unit: bool = True) -> IntensityS
         InputError: a file is unreadable, does not state its unit or time zone, or has no real
             values.
     """
+    if not isinstance(data, str | PathLike):
+        return _build_series(_convert_frame(data), checks_unit=checks_unit)
+    path = Path(data)
     if not path.is_dir():
-        return _read_file(path, checks_unit=checks_unit)
+        return _build_series(_read_columns(path), checks_unit=checks_unit)
     # Downloads in progress and the files of a desktop are hidden.
     files = sorted(file for file in path.glob("[!.]*") if file.is_file())
     if not files:
         raise InputError([Problem(str(path), "has no files; save the intensities in it")])
-    return _overlay(str(path), [_read_file(file, checks_unit=checks_unit) for file in files])
+    parts = [_build_series(_read_columns(file), checks_unit=checks_unit) for file in files]
+    return _overlay(str(path), parts)
 
 
 def _overlay(name: str, parts: Sequence[IntensitySeries]) -> IntensitySeries:
@@ -186,10 +191,9 @@ def _overlay(name: str, parts: Sequence[IntensitySeries]) -> IntensitySeries:
     )
 
 
-def _read_file(path: Path, *, checks_unit: bool) -> IntensitySeries:
+def _build_series(columns: Columns, *, checks_unit: bool) -> IntensitySeries:
     from gridpact.energy.series.times import find_usual_step_s, read_starts
 
-    columns = _read_columns(path)
     if any(_MAPS_SANDBOX in cells for cells in columns.cells.values()):
         message = Message(
             "has the invented values of Electricity Maps' sandbox, marked {mark}; download the "
@@ -224,6 +228,16 @@ def _read_file(path: Path, *, checks_unit: bool) -> IntensitySeries:
     return IntensitySeries(
         columns.file, all_starts[has_value], all_ends[has_value], mg_per_kwh, notes, remarks
     )
+
+
+def _convert_frame(data: Any) -> Columns:
+    """Return the columns of the argument `imports`, a frame or a pandas series."""
+    from gridpact.energy.series.columns import convert_table
+    from gridpact.energy.tables.data_frames import convert_frame
+    from gridpact.energy.tables.frame_table import FrameTable
+
+    frame = convert_frame(data.to_frame() if hasattr(data, "to_frame") else data, "imports")
+    return convert_table(FrameTable(Path("imports"), frame), (OWN_COLUMN,), OWN_COLUMN)
 
 
 def _read_columns(path: Path) -> Columns:

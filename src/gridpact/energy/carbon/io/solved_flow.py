@@ -1,8 +1,10 @@
-"""Reader for a single solved power flow in a JSON file; see `docs/reference/carbon.md`."""
+"""Reader for one solved flow in a JSON file or a dictionary; see `docs/reference/carbon.md`."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import math
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowToTrace
@@ -12,6 +14,7 @@ from gridpact.energy.carbon.io.solved_flow_elements import (
     read_elements,
     read_object,
 )
+from gridpact.energy.tables.data_frames import is_frame
 from gridpact.energy.tables.toml_table import Findings, TableReader
 
 if TYPE_CHECKING:
@@ -20,6 +23,7 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon import Store
 
 FORMAT = "gridpact-solved-flow-1"
+_ID_COLUMNS = frozenset({"id", "bus", "from_bus", "to_bus"})
 
 
 def read_solved_flow(path: Path) -> FlowToTrace:
@@ -38,8 +42,49 @@ def read_with_stores(path: Path) -> tuple[FlowToTrace, tuple[Store, ...]]:
     Raises:
         InputError: as `read_solved_flow`.
     """
-    findings = Findings(path.name)
-    reader = TableReader(read_object(path), findings)
+    return _decode(read_object(path), path.name)
+
+
+def decode_tables(tables: Mapping[str, Any], name: str) -> tuple[FlowToTrace, tuple[Store, ...]]:
+    """Decode a dictionary with a file's keys, whose tables may be frames, as `read_with_stores`."""
+    values = {
+        str(key): _list_rows(value) if is_frame(value) else _convert_value(value)
+        for key, value in tables.items()
+    }
+    return _decode({"format": FORMAT} | values, name)
+
+
+def _list_rows(frame: Any) -> list[dict[str, Any]]:
+    """Return a frame's rows, with numbered elements as texts. A cell may hold a dictionary."""
+    if hasattr(frame, "to_dicts"):
+        rows = frame.to_dicts()
+    else:
+        is_unnamed = not any(frame.index.names) or frame.index.name in frame.columns
+        rows = frame.reset_index(drop=is_unnamed).to_dict("records")
+    return [
+        {key: str(cell) if key in _ID_COLUMNS else cell for key, cell in cells.items()}
+        for cells in map(_convert_value, rows)
+    ]
+
+
+def _convert_value(value: Any) -> Any:
+    """Return a value in JSON's types, without the keys that have None or NaN."""
+    if isinstance(value, str | float):
+        return value
+    if isinstance(value, Mapping):
+        return {
+            str(key): _convert_value(cell)
+            for key, cell in value.items()
+            if cell is not None and not (isinstance(cell, float) and math.isnan(cell))
+        }
+    if isinstance(value, list | tuple):
+        return list(map(_convert_value, value))
+    return value.tolist() if hasattr(value, "tolist") else value
+
+
+def _decode(values: Mapping[str, Any], name: str) -> tuple[FlowToTrace, tuple[Store, ...]]:
+    findings = Findings(name)
+    reader = TableReader(values, findings)
     reader.choice("format", {FORMAT: FORMAT})
     if not reader.boolean("converged", default=True):
         reader.problem(
@@ -51,7 +96,7 @@ def read_with_stores(path: Path) -> tuple[FlowToTrace, tuple[Store, ...]]:
         check_flow(traceable.flow)
     except InputError as error:
         problems = [
-            Problem(f"{path.name}: {problem.where.partition(': ')[2]}", problem.message)
+            Problem(f"{name}: {problem.where.partition(': ')[2]}", problem.message)
             for problem in error.problems
         ]
         raise InputError(problems) from error

@@ -14,6 +14,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
 from gridpact.core.units import W_PER_MW
 from gridpact.energy.carbon import MeterPolicy, metered
+from gridpact.energy.carbon.io.solved_flow_units import Unit, attach_units
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -114,7 +115,7 @@ def flow_to_trace(
 
 
 def solve_nominal(network: Network, policy: MeterPolicy = MeterPolicy.GROSS) -> SolvedFlow:
-    """Solve the power flow at the network's nominal load and generation.
+    """Solve the power flow at the network's nominal load, with a source for each generator.
 
     Raises:
         SolveError: the power flow has no solution.
@@ -125,7 +126,7 @@ def solve_nominal(network: Network, policy: MeterPolicy = MeterPolicy.GROSS) -> 
     p_w, q_var, following = nominal_load(network)
     flow = model.flow(p_w, q_var, following)
     require_converged(model, flow, following)
-    return flow_to_trace(network, flow, nominal_generation(network, flow), policy)
+    return attach_units(flow_to_trace(network, flow), _list_units(network, flow), policy)
 
 
 def node_indices(flow: PowerFlow) -> IntArray:
@@ -134,21 +135,17 @@ def node_indices(flow: PowerFlow) -> IntArray:
     return node_index
 
 
-def nominal_generation(network: Network, flow: PowerFlow) -> FloatArray:
-    """Compute the output of the network's nominal generators at the solved voltages.
-
-    Returns:
-        shape (S, B), W.
-    """
+def _list_units(network: Network, flow: PowerFlow) -> list[Unit]:
+    """Return the network's nominal loads and generators with their power at the solved voltages."""
     from gridpact.energy.grid.loads import factor_at
 
     bus_index = {bus.bus_id: i for i, bus in enumerate(network.buses)}
-    total = np.zeros(flow.vm_pu.shape)
+    units = []
     for load in network.loads:
-        if load.p_w < 0.0:
-            factor = factor_at(load.p_shares, flow.vm_pu[:, bus_index[load.bus]])
-            total[:, bus_index[load.bus]] -= load.p_w * np.nan_to_num(factor)
-    return total
+        bus = bus_index[load.bus]
+        factor = factor_at(load.p_shares, flow.vm_pu[:, bus]).item() if flow.supplied[bus] else 0.0
+        units.append(Unit(load.load_id, bus, -load.p_w * factor / W_PER_MW))
+    return units
 
 
 def live_shunts(network: Network, flow: PowerFlow) -> tuple[list[str], IntArray, FloatArray]:

@@ -1,31 +1,47 @@
-"""Conversion of the results in a pandapower file to the input of carbon tracing.
+"""Conversion of a pandapower network's saved results to the input of carbon tracing.
 
-This serves networks with elements that gridpact's own power flow does not model. Sources, loads and
-busbars are named as in `solved_flow_grid`.
+Sources, loads and busbars are named as in `solved_flow_grid`. pandapower keeps its results when a
+network is edited, so they are compared with the powers and switch states that it has now.
 
 Source: pandapower's documentation of its elements' result tables, release 3.5.
 """
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
-from gridpact.core.model.grid import Bus
-from gridpact.energy.carbon import MeterPolicy, check_flow, metered
-from gridpact.energy.grid.pandapower_json import read_frames
+from gridpact.core.model.grid import CONSTANT_POWER, Bus
+from gridpact.core.units import W_PER_MW
+from gridpact.energy.carbon import MeterPolicy, check_flow
+from gridpact.energy.carbon.io.solved_flow_units import Unit, attach_units
+from gridpact.energy.grid.loads import factor_at
+from gridpact.energy.grid.pandapower_tables import read_loads
 from gridpact.energy.grid.rows import Row, Source
-from gridpact.energy.grid.topology import UnionFind
+from gridpact.energy.grid.topology import UnionFind, format_ids
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gridpact.energy.grid.pandapower_tables import Frames
+    from gridpact.energy.grid.pandapower_json import PandapowerNet
 
-REMEDY = "solve the network with pandapower.runpp, and save it again"
+_QUESTION = (
+    "the network has changed since its results were saved. Which do you mean? For the network as "
+    "it is, solve it again with pandapower, or call pandapower.toolbox.clear_result_tables so that "
+    "gridpact solves it. For the saved results, undo the change"
+)
+_CHANGES_SHOWN = 10
+_EQUAL_MW = 1e-7
+"""Difference below which two powers are equal; older files have only ten decimals."""
+_OPEN_END_MW = 1e-4
+"""Power that a solver's residual may leave at the open end of a branch."""
+_EQUAL_DEGREE = 1e-3
+_RESIDUAL_SHARE = 1e-5
+"""Mismatch that an optimal power flow may leave at a bus, as a share of all sources' power."""
 _CONSUMERS = ("load", "asymmetric_load", "motor", "storage", "ward", "xward")
 """Tables in whose results a positive power is consumption."""
 _GENERATORS = ("gen", "sgen", "asymmetric_sgen")
@@ -37,6 +53,7 @@ _BRANCHES = {
     "tcsc": ("tcsc", "from", "to"),
 }
 """Prefix of the ids and names of the two ends, by table."""
+_SWITCH_TYPES = {"line": "l", "trafo": "t"}
 _WINDINGS = ("hv", "mv", "lv")
 
 
@@ -57,39 +74,81 @@ class _Terminal(NamedTuple):
     p_mw: float
 
 
-def read_results(
-    text: str, reference: str, policy: MeterPolicy
-) -> tuple[SolvedFlow, tuple[Bus, ...]] | None:
-    """Return the flow in a pandapower file and its buses, or None if the file is not solved.
+class SavedFlow(NamedTuple):
+    """The saved results of a network."""
+
+    flow: SolvedFlow
+    buses: tuple[Bus, ...]
+    unit_buses: list[tuple[str, str]]
+    """The id of each unit, and that of its bus."""
+    left_out: tuple[str, ...]
+
+
+def read_results(net: PandapowerNet, policy: MeterPolicy) -> SavedFlow | None:
+    """Return a solved network's flow, or None if voltage-dependent loads leave it unbalanced.
 
     Raises:
-        InputError: the results are incomplete or do not balance, as after an edit of the network.
+        InputError: the results are invalid, or the network has changed since they were saved.
     """
-    frames, values = read_frames(text, reference)
-    if not frames.get("res_bus") or not (values.get("converged") or values.get("OPF_converged")):
-        return None
-    reader = _ResultReader(frames, reference)
-    flow = reader.build_flow(policy)
+    reader = _ResultReader(net)
+    flow = _spread_residuals(reader.build_flow(policy))
     reader.source.raise_if_invalid()
+    changes = list(dict.fromkeys(reader.changes))[:_CHANGES_SHOWN]
     try:
         check_flow(flow)
     except InputError as error:
+        # pandapower solves with the mean ZIP shares of a bus, but reports each load with its own.
+        if not changes and reader.has_zip_loads and not net.values.get("OPF_converged"):
+            return None
         place = error.problems[0].where.partition(": ")[2]
         message = (
-            "the results do not balance here. If the network has changed since it was solved, "
-            f"{REMEDY}. DC buses and branches with a negative resistance cannot be traced"
+            "the results do not balance here. An element was moved, removed or switched, or it "
+            "cannot be traced, as DC buses and branches with a negative resistance cannot"
         )
-        raise InputError([Problem(f"{reference}: {place}", message)]) from error
-    return flow, reader.buses
+        changes = changes or [Problem(f"{net.reference}: {place}", message)]
+    if changes:
+        raise InputError([*changes, Problem(net.reference, _QUESTION, "results_outdated")])
+    left_out = ["gridpact's own power flow; the results that pandapower saved are traced instead"]
+    if reader.unsupplied:
+        left_out.append(f"{format_ids(reader.unsupplied)}: no supply in the saved results")
+    unit_buses = [(unit.unit_id, reader.buses[unit.bus].bus_id) for unit in reader.units]
+    return SavedFlow(flow, reader.buses, unit_buses, tuple(left_out))
+
+
+def _spread_residuals(flow: SolvedFlow) -> SolvedFlow:
+    """Divide the solver's small mismatch at each bus among its branches, by their power."""
+    network = flow.network
+    count = len(network.bus_ids)
+    ends = np.append(network.from_bus, network.to_bus)
+    end_mw = np.append(flow.p_from_mw, flow.p_to_mw)
+    surplus_mw = (
+        np.bincount(network.source_bus, flow.p_source_mw[0], count)
+        - np.bincount(network.load_bus, flow.p_load_mw[0], count)
+        - np.bincount(ends, end_mw, count)
+    )
+    gross_mw = np.bincount(ends, np.abs(end_mw), count)
+    is_residual = (np.abs(surplus_mw) <= _RESIDUAL_SHARE * flow.p_source_mw.sum()) & (gross_mw > 0)
+    share = np.divide(surplus_mw, gross_mw, out=np.zeros(count), where=is_residual)
+    from_mw, to_mw = (end_mw + share[ends] * np.abs(end_mw)).reshape(2, 1, -1)
+    return SolvedFlow(network, flow.p_source_mw, flow.p_load_mw, from_mw, to_mw)
 
 
 class _ResultReader:
-    """Joins each element with its result, and collects the problems in `source`."""
+    """Joins each element with its result; collects faults in `source`, and edits in `changes`."""
 
-    def __init__(self, frames: Frames, reference: str) -> None:
-        self._frames = frames
-        self._reference = reference
-        self.source = Source(reference)
+    def __init__(self, net: PandapowerNet) -> None:
+        self._net = net
+        self.source = Source(net.reference)
+        self.changes: list[Problem] = []
+        self.units: list[Unit] = []
+        self.unsupplied: list[str] = []
+        self.has_zip_loads = False
+        self._bus_rows = list(self._list_rows("bus"))
+        # A DC power flow has angles, but no magnitudes. A bus without supply has neither.
+        self._va_degree = [
+            row.number("res_va_degree") if row.has_value("res_va_degree") else math.inf
+            for row in self._bus_rows
+        ]
         self.buses = tuple(
             Bus(
                 f"bus-{row.integer('index', low=0)}",
@@ -97,7 +156,7 @@ class _ResultReader:
                 row.number("vn_kv"),
                 row.flag("in_service", default=True),
             )
-            for row in self._list_rows("bus")
+            for row in self._bus_rows
         )
         self._bus_index = {bus.bus_id: index for index, bus in enumerate(self.buses)}
         self._bus_ids = list(self._bus_index)
@@ -105,10 +164,11 @@ class _ResultReader:
 
     def build_flow(self, policy: MeterPolicy) -> SolvedFlow:
         """Build the single snapshot, with one node for each busbar."""
-        sources, loads = self._read_terminals(policy)
-        branches = [*self._read_branches(), *self._read_windings()]
+        sources, loads = self._read_terminals()
+        switches = list(self._list_rows("switch"))
+        branches = [*self._read_branches(switches), *self._read_windings()]
         busbars = UnionFind(len(self._bus_ids))
-        for row in self._list_rows("switch"):
+        for row in switches:
             if row.text("et", "") != "b" or not row.flag("closed", default=True):
                 continue
             ends = self._find_bus(row, "bus"), self._find_bus(row, "element")
@@ -116,6 +176,7 @@ class _ResultReader:
                 powers_mw = (row.number(f"res_p_{end}_mw", 0) for end in ("from", "to"))
                 branches.append(_Branch(_name(row, "switch"), *ends, *powers_mw))
             elif all(self.buses[end].in_service for end in ends):
+                self._check_angles(row, *(self._va_degree[end] for end in ends))
                 busbars.join(*ends)
         first_buses, node = np.unique(busbars.roots(), return_inverse=True)
         network = FlowNetwork(
@@ -130,59 +191,109 @@ class _ResultReader:
             load_bus=node[[load.bus for load in loads]],
             load_kind=np.array([load.kind for load in loads], np.int64),
         )
-        return SolvedFlow(
+        flow = SolvedFlow(
             network,
             np.array([[source.p_mw for source in sources]]),
             np.array([[load.p_mw for load in loads]]),
             np.array([[branch.p_from_mw for branch in branches]]),
             np.array([[branch.p_to_mw for branch in branches]]),
         )
+        return attach_units(flow, self.units, policy)
 
-    def _read_terminals(self, policy: MeterPolicy) -> tuple[list[_Terminal], list[_Terminal]]:
-        """Return the sources and the loads."""
-        load_mw, generated_mw = np.zeros((2, len(self.buses)))
+    def _read_terminals(self) -> tuple[list[_Terminal], list[_Terminal]]:
+        """Collect `units`, and return the imports and the loads, with the buses still at 0 MW."""
         imports, exports, shunts = [], [], []
         for table in ("ext_grid", *_GENERATORS, *_CONSUMERS, "shunt"):
             for row in self._list_rows(table):
                 bus = self._find_bus(row, "bus")
+                name = _name(row, "external-grid" if table == "ext_grid" else table)
                 sign = 1 if table in {"ext_grid", *_GENERATORS} else -1
                 injected_mw = sign * row.number("res_p_mw", 0)
                 in_service = row.flag("in_service", default=True)
-                if injected_mw and not in_service:
-                    row.problem(f"is out of service, but has a result; {REMEDY}")
+                if not (in_service and self.buses[bus].in_service) and injected_mw:
+                    self._note_change(row, "is out of service, but has a result")
                 fed_in_mw, drawn_mw = max(0.0, injected_mw), max(0.0, -injected_mw)
                 if table == "ext_grid" or (in_service and row.flag("slack", default=False)):
-                    name = _name(row, "gen" if table == "gen" else "external-grid")
                     imports.append(_Terminal(name, bus, SourceKind.IMPORT, fed_in_mw))
                     exports.append(_Terminal(f"export:{name}", bus, LoadKind.EXPORT, drawn_mw))
                 elif table == "shunt" and drawn_mw:
-                    name = f"shunt:{_name(row, table)}"
-                    shunts.append(_Terminal(name, bus, LoadKind.SHUNT, drawn_mw))
+                    shunts.append(_Terminal(f"shunt:{name}", bus, LoadKind.SHUNT, drawn_mw))
                 else:
-                    load_mw[bus] += drawn_mw
-                    generated_mw[bus] += fed_in_mw
-        load_mw, generated_mw = metered(load_mw, generated_mw, policy)
-        plants = [
-            _Terminal(f"generation:{self._bus_ids[bus]}", bus, SourceKind.GENERATION, p_mw)
-            for bus, p_mw in enumerate(generated_mw.tolist())
-            if p_mw
-        ]
+                    self.units.append(Unit(name, bus, injected_mw))
+                    if in_service and self._va_degree[bus] == math.inf:
+                        self.unsupplied.append(name)
+                    elif in_service and row.has_value("res_p_mw"):
+                        self._check_set_point(table, row, bus, sign)
         consumers = [
-            _Terminal(self._bus_ids[bus], bus, LoadKind.CONSUMPTION, p_mw)
-            for bus, p_mw in enumerate(load_mw.tolist())
+            _Terminal(bus.bus_id, index, LoadKind.CONSUMPTION, 0.0)
+            for index, bus in enumerate(self.buses)
         ]
-        return imports + plants, consumers + exports + shunts
+        return imports, consumers + exports + shunts
 
-    def _read_branches(self) -> Iterator[_Branch]:
-        for table, (prefix, first, second) in _BRANCHES.items():
+    def _check_set_point(self, table: str, row: Row, bus: int, sign: int) -> None:
+        """Note a unit whose result differs from its power, unless the solver could choose that."""
+        if self._net.values.get("OPF_converged"):
+            is_dispatched = row.flag("controllable", default=table == "gen")
+        else:
+            is_dispatched = row.number("slack_weight", 0) != 0  # A distributed slack.
+        if is_dispatched or table in {"ward", "xward", "shunt"}:
+            return
+        factor = 1.0
+        if table == "gen":
+            set_mw = row.number("p_mw", 0) * row.number("scaling", 1)
+        else:
+            (load,) = read_loads({table: [row]})
+            set_mw = -sign * load.p_w / W_PER_MW
+            if load.p_shares != CONSTANT_POWER:
+                self.has_zip_loads = True
+                vm_pu = self._bus_rows[bus].number("res_vm_pu", 1)
+                factor = factor_at(load.p_shares, np.array([vm_pu])).item()
+        # The solver's options, which a file lacks, decide whether limits and ZIP shares count.
+        low_mw, high_mw = row.number("min_p_mw", -math.inf), row.number("max_p_mw", math.inf)
+        allowed_mw = set_mw, set_mw * factor, min(max(set_mw, low_mw), high_mw)
+        result_mw = row.number("res_p_mw")
+        if not any(
+            math.isclose(result_mw, mw, rel_tol=1e-6, abs_tol=_EQUAL_MW) for mw in allowed_mw
+        ):
+            self._note_change(row, f"has {set_mw:.7g} MW, but its result is {result_mw:.7g} MW")
+
+    def _read_branches(self, switches: list[Row]) -> Iterator[_Branch]:
+        open_ends = {
+            (row.text("et", ""), row.integer("element", low=0), self._find_bus(row, "bus"))
+            for row in switches
+            if not row.flag("closed", default=True)
+        }
+        for table, (prefix, *sides) in _BRANCHES.items():
             for row in self._list_rows(table):
-                yield _Branch(
-                    _name(row, prefix),
-                    self._find_bus(row, f"{first}_bus"),
-                    self._find_bus(row, f"{second}_bus"),
-                    row.number(f"res_p_{first}_mw", 0),
-                    row.number(f"res_p_{second}_mw", 0),
+                index = row.integer("index", low=0)
+                ends = [self._find_bus(row, f"{side}_bus") for side in sides]
+                powers_mw = [row.number(f"res_p_{side}_mw", 0) for side in sides]
+                is_connected = row.flag("in_service", default=True) and all(
+                    self.buses[end].in_service
+                    and (_SWITCH_TYPES.get(table), index, end) not in open_ends
+                    for end in ends
                 )
+                # A branch that is open at one end still draws its own losses at the other.
+                if not is_connected and min(powers_mw) < -_OPEN_END_MW:
+                    self._note_change(row, "is switched off, but its result carries power")
+                elif is_connected and table == "line":
+                    self._check_line(row, ends, powers_mw)
+                yield _Branch(f"{prefix}-{index}", ends[0], ends[1], powers_mw[0], powers_mw[1])
+
+    def _check_line(self, row: Row, ends: list[int], powers_mw: list[float]) -> None:
+        """Note a line that was open when the network was solved; an open end has its own angle."""
+        for column, bus in zip(("res_va_from_degree", "res_va_to_degree"), ends, strict=True):
+            if row.has_value(column):
+                self._check_angles(row, row.number(column), self._va_degree[bus])
+        if not any(powers_mw):
+            self._check_angles(row, *(self._va_degree[bus] for bus in ends))
+
+    def _check_angles(self, row: Row, *angles_degree: float) -> None:
+        if not math.isclose(*angles_degree, abs_tol=_EQUAL_DEGREE):
+            self._note_change(row, "connects buses that it did not connect in the results")
+
+    def _note_change(self, row: Row, message: str) -> None:
+        self.changes.append(Problem(row.where, message))
 
     def _read_windings(self) -> Iterator[_Branch]:
         """Add a star point for each transformer with three windings, and yield its branches."""
@@ -199,14 +310,15 @@ class _ResultReader:
 
     def _list_rows(self, table: str) -> Iterator[Row]:
         """Yield a table's rows, with the columns of their results under the prefix `res_`."""
-        results = {str(row["index"]): row for row in self._frames.get(f"res_{table}", [])}
-        for cells in self._frames.get(table, []):
+        results = {str(row["index"]): row for row in self._net.frames.get(f"res_{table}", [])}
+        for cells in self._net.frames.get(table, []):
             result = results.get(str(cells["index"]), {})
             values = cells | {f"res_{column}": value for column, value in result.items()}
-            row = Row(self.source, f"{self._reference}: {table} {shown(cells['index'])}", values)
+            where = f"{self._net.reference}: {table} {shown(cells['index'])}"
+            row = Row(self.source, where, values)
             # Release 2 has no results for switches.
             if not result and table != "switch" and row.flag("in_service", default=True):
-                row.problem(f"has no result; {REMEDY}")
+                self._note_change(row, "has no result")
             yield row
 
     def _find_bus(self, row: Row, column: str) -> int:
@@ -218,4 +330,4 @@ class _ResultReader:
 
 
 def _name(row: Row, prefix: str) -> str:
-    return f"{prefix}-{row.integer('index', low=0)}"
+    return f"{prefix.replace('_', '-')}-{row.integer('index', low=0)}"

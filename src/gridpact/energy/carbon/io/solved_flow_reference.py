@@ -1,24 +1,27 @@
-"""Loading of tracing input by reference: a solved-flow file, or a network with its loads."""
+"""Loading of tracing input from files or memory: a solved flow, or a network with its loads."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import read_text
-from gridpact.core.model.carbon import FlowToTrace
-from gridpact.core.model.grid import NominalLoad
+from gridpact.core.model.carbon import FlowToTrace, SourceKind
+from gridpact.core.model.grid import Network, NominalLoad
 from gridpact.core.units import SECONDS_PER_HOUR, W_PER_MW
 from gridpact.energy.carbon import MeterPolicy
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.carbon.io.flow_series import (
+    COMMAND_NAMES,
+    ArgumentNames,
     FlowSeries,
     Intensities,
     fill_intensities,
@@ -31,7 +34,7 @@ from gridpact.energy.carbon.io.injections import (
     index_buses,
     read_injections,
 )
-from gridpact.energy.carbon.io.solved_flow import read_with_stores
+from gridpact.energy.carbon.io.solved_flow import decode_tables, read_with_stores
 from gridpact.energy.carbon.io.solved_flow_elements import POLICIES
 from gridpact.energy.carbon.io.solved_flow_grid import flow_to_trace, solve_nominal
 from gridpact.energy.carbon.io.solved_flow_lines import SUFFIX, open_solved_flow_lines
@@ -40,16 +43,16 @@ from gridpact.energy.tables.limits import BYTES_MAX
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import SolvedFlow
-    from gridpact.core.model.grid import Bus, Network, PowerFlow
+    from gridpact.core.model.grid import Bus, PowerFlow
+    from gridpact.energy.carbon import Store
     from gridpact.energy.carbon.io.intensity_series import IntensitySeries
     from gridpact.energy.grid import GridModel
+    from gridpact.energy.grid.pandapower_json import PandapowerNet
 
 PANDAPOWER_MARK = b'"_module": "pandapower'
 MARK_SEARCH_BYTES = 4096
-STORED_RESULTS = (
-    "gridpact's own power flow, which lacks some elements of this network; the results that "
-    "pandapower saved in the file are traced instead"
-)
+_ARGUMENT = "flow"
+"""Name of an input in memory."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,12 +61,13 @@ class ReadOptions:
 
     policy: MeterPolicy = MeterPolicy.GROSS
     """Meter policy for a network's buses; a solved-flow file specifies its own."""
-    injections: Path | None = None
-    """File with time series of bus injections; defaults to the network's nominal loads."""
+    injections: Any = None
+    """File or frame with time series of bus injections; defaults to the network's nominal loads."""
     at_s: int | None = None
     """Start of a single snapshot, in Unix seconds."""
     hours: float | None = None
     """Duration of a single snapshot; defaults to one hour."""
+    names: ArgumentNames = COMMAND_NAMES
 
     def __post_init__(self) -> None:
         """Validate the duration.
@@ -75,34 +79,40 @@ class ReadOptions:
             message = (
                 f"{self.hours:g} is not allowed; allowed: above 0; a quarter of an hour is 0.25"
             )
-            raise InputError([Problem("--hours", message)])
+            raise InputError([Problem(self.names.option("hours"), message)])
 
 
 def parse_read_options(
-    meters: str, injections: Path | None, at: str | None, hours: float | None
+    meters: str,
+    injections: Any,
+    at: str | None,
+    hours: float | None,
+    names: ArgumentNames = COMMAND_NAMES,
 ) -> ReadOptions:
-    """Parse the command-line options for reading snapshots.
+    """Parse the options for reading snapshots.
 
     Raises:
         InputError: the meter policy is unknown, or the start is not a time with a zone.
     """
     if meters not in POLICIES:
         message = f"{meters!r} is not allowed; allowed: {' | '.join(POLICIES)}"
-        raise InputError([Problem("--meters", message)])
+        raise InputError([Problem(names.option("meters"), message)])
     start = None if at is None else instant_s(at)
     if at is not None and start is None:
-        raise InputError(
-            [Problem("--at", f"{at!r} is not a time with a UTC offset; {INSTANT_RULE}")]
-        )
-    return ReadOptions(POLICIES[meters], injections, start, hours)
+        message = f"{at!r} is not a time with a UTC offset; {INSTANT_RULE}"
+        raise InputError([Problem(names.option("at"), message)])
+    return ReadOptions(POLICIES[meters], injections, start, hours, names)
 
 
-def load_flow_series(reference: str, options: ReadOptions, intensities: Intensities) -> FlowSeries:
+def load_flow_series(
+    reference: str | Mapping[str, Any], options: ReadOptions, intensities: Intensities
+) -> FlowSeries:
     """Load snapshots together with the carbon intensities of their sources.
 
     Args:
         reference: a solved-flow file with one snapshot or a time series (`.jsonl`), a network
             reference such as `csv:FOLDER`, a folder of network tables, or a pandapower file.
+            A mapping is a pandapower network, or has the keys of a solved-flow file.
         options: how to read the snapshots.
         intensities: source intensities; for a network these are the only ones available.
 
@@ -112,39 +122,33 @@ def load_flow_series(reference: str, options: ReadOptions, intensities: Intensit
         SolveError: the power flow at the network's nominal load has no solution. With `injections`,
             an unsolvable snapshot is left out.
     """
-    path = Path(reference)
+    name = reference if isinstance(reference, str) else _ARGUMENT
+    path = Path(name)
     if path.suffix == SUFFIX and not path.is_dir():
         _reject_snapshot_options(options, f"{path.name} has its own")
-        _reject_injections(options, reference)
+        _reject_injections(options, name)
         lines = open_solved_flow_lines(path)
         elements = lines.elements
         hours = lines.slot_s / SECONDS_PER_HOUR
         parts = fill_intensities(lines.parts(), elements.stores, intensities, hours)
         return FlowSeries(elements.network, elements.stores, hours, True, parts)
-    network = find_network_reference(reference, path)
+    network = _open_network(reference)
     if network is not None and options.injections is not None:
-        return _load_injection_series(network, options.injections, options, intensities)
-    _reject_injections(options, reference)
-    excluded: tuple[str, ...] = ()
+        return _load_injection_series(_build_network(network), options, intensities)
+    _reject_injections(options, name)
+    excluded: list[str] = []
     grid = None
-    if network is None:
-        traceable, stores = read_with_stores(path)
-    else:
-        try:
-            grid, flow, excluded = _solve_network(network, options.policy)
-            buses = grid.buses
-        except InputError as error:
-            flow, buses = _read_stored_results(network, options.policy, error)
-            excluded = (STORED_RESULTS,)
-        intensities, idle = _match_plants(intensities, buses, flow)
-        excluded += tuple(idle)
-        stores = ()
+    if network is not None:
+        flow, grid, intensities = _find_flow(network, options, intensities, excluded)
+        stores: tuple[Store, ...] = ()
         unknown = np.full(flow.p_source_mw.shape, np.nan)
         traceable = FlowToTrace(flow, unknown, unknown)
-    start = None if options.at_s is None else np.array([options.at_s], dtype=np.int64)
-    traceable = FlowToTrace(
-        traceable.flow, traceable.low_t_per_mwh, traceable.high_t_per_mwh, start
-    )
+    elif isinstance(reference, str):
+        traceable, stores = read_with_stores(path)
+    else:
+        traceable, stores = decode_tables(reference, name)
+    if options.at_s is not None:
+        traceable = replace(traceable, start_s=np.array([options.at_s], dtype=np.int64))
     hours = 1.0 if options.hours is None else options.hours
     parts = fill_intensities(iter([traceable]), stores, intensities, options.hours or 0.0)
     return FlowSeries(traceable.flow.network, stores, hours, False, parts, excluded, grid)
@@ -153,7 +157,7 @@ def load_flow_series(reference: str, options: ReadOptions, intensities: Intensit
 def _reject_snapshot_options(options: ReadOptions, reason: str) -> None:
     """Reject options that apply only to a single snapshot."""
     problems = [
-        Problem(f"--{name}", f"has no meaning here: {reason}; leave it out")
+        Problem(options.names.option(name), f"has no meaning here: {reason}; leave it out")
         for name, value in (("at", options.at_s), ("hours", options.hours))
         if value is not None
     ]
@@ -164,7 +168,7 @@ def _reject_snapshot_options(options: ReadOptions, reason: str) -> None:
 def _reject_injections(options: ReadOptions, reference: str) -> None:
     if options.injections is not None:
         message = f"is for networks, and {reference} is a solved flow; leave it out"
-        raise InputError([Problem("--injections", message)])
+        raise InputError([Problem(options.names.option("injections"), message)])
 
 
 def find_network_reference(reference: str, path: Path) -> str | None:
@@ -183,47 +187,78 @@ def find_network_reference(reference: str, path: Path) -> str | None:
     return f"pandapower:{reference}" if PANDAPOWER_MARK in start else None
 
 
-def _solve_network(
-    reference: str, policy: MeterPolicy
-) -> tuple[Network, SolvedFlow, tuple[str, ...]]:
-    """Solve a network at its nominal load, and list the elements that the flow excludes.
+def _open_network(reference: str | Mapping[str, Any]) -> Network | PandapowerNet | None:
+    """Return the network that the input is or names, or None if it is a solved flow."""
+    if isinstance(reference, str):
+        name = find_network_reference(reference, Path(reference))
+    else:
+        name = _ARGUMENT if {"bus", "f_hz"} <= reference.keys() else None
+    if name is None:
+        return None
+    from gridpact.energy.grid import load_network
+    from gridpact.energy.grid.pandapower_json import convert_net, read_net
+
+    if not isinstance(reference, str):
+        return convert_net(reference, name)
+    form, _, file = name.partition(":")
+    if form == "pandapower":
+        return read_net(read_text(Path(file.strip()), BYTES_MAX), name)
+    return load_network(name, Path())
+
+
+def _build_network(network: Network | PandapowerNet) -> Network:
+    return network if isinstance(network, Network) else network.build_network()
+
+
+def _find_flow(
+    source: Network | PandapowerNet,
+    options: ReadOptions,
+    intensities: Intensities,
+    left_out: list[str],
+) -> tuple[SolvedFlow, Network | None, Intensities]:
+    """Return the saved flow or else solve it; also the network if solved, and the units' factors.
 
     Raises:
         InputError: no power flows, because there is no load or none has a path to an external grid.
     """
-    from gridpact.energy.grid import load_network, unsupplied
+    from gridpact.energy.carbon.io.solved_flow_pandapower import read_results
+    from gridpact.energy.grid import unsupplied
+    from gridpact.energy.grid.pandapower_tables import UNSUPPORTED
 
-    network = load_network(reference, Path())
-    excluded = _list_exclusions(network)
-    solved = solve_nominal(network, policy)
-    if not network.loads and not solved.p_source_mw.any():
+    if not isinstance(source, Network) and source.has_results:
+        if saved := read_results(source, options.policy):
+            left_out += saved.left_out
+            matched = _match_plants(
+                intensities, saved.buses, saved.unit_buses, saved.flow, left_out
+            )
+            return saved.flow, None, matched
+        left_out.append("the saved results, which do not balance with voltage-dependent loads")
+    try:
+        network = _build_network(source)
+    except InputError as error:
+        if not any(problem.code == UNSUPPORTED for problem in error.problems):
+            raise
+        message = "has no results that could be traced instead; solve it with pandapower.runpp"
+        raise InputError([*error.problems, Problem(source.reference, message)]) from error
+    # A network's tables are numbered separately, but sources need distinct ids.
+    grid_ids = {grid.external_grid_id for grid in network.external_grids}
+    loads = tuple(
+        replace(load, load_id=f"unit:{load.load_id}") if load.load_id in grid_ids else load
+        for load in network.loads
+    )
+    network = replace(network, loads=loads)
+    left_out += _list_exclusions(network, options.names)
+    flow = solve_nominal(network, options.policy)
+    if not network.loads and not flow.p_source_mw.any():
         # Even without loads, transformer and shunt losses would give a flow to trace.
-        message = "no load and no plant is given, so nothing flows; name them in --injections"
+        option = options.names.option("injections")
+        message = f"no load and no plant is given, so nothing flows; name them in {option}"
         raise InputError([Problem(network.reference, message), *unsupplied(network)])
-    return network, solved, excluded
+    units = ((load.load_id, load.bus) for load in loads)
+    return flow, network, _match_plants(intensities, network.buses, units, flow, left_out)
 
 
-def _read_stored_results(
-    reference: str, policy: MeterPolicy, error: InputError
-) -> tuple[SolvedFlow, tuple[Bus, ...]]:
-    """Read the results in a pandapower file, if `error` rejects it for unsupported elements.
-
-    Raises:
-        InputError: the problems of `error` in any other case, or the results are invalid.
-    """
-    from gridpact.energy.carbon.io.solved_flow_pandapower import REMEDY, read_results
-
-    form, _, file = reference.partition(":")
-    if form != "pandapower" or not any("not supported" in p.message for p in error.problems):
-        raise error
-    results = read_results(read_text(Path(file.strip()), BYTES_MAX), reference, policy)
-    if results is None:
-        hint = Problem(reference, f"has no results, which could be traced instead; {REMEDY}")
-        raise InputError([*error.problems, hint]) from error
-    return results
-
-
-def _list_exclusions(network: Network) -> tuple[str, ...]:
+def _list_exclusions(network: Network, names: ArgumentNames) -> tuple[str, ...]:
     """Describe the elements and loads that the network's power flow excludes.
 
     Raises:
@@ -234,19 +269,19 @@ def _list_exclusions(network: Network) -> tuple[str, ...]:
     islands = unsupplied(network)
     if network.loads and supplied_buses(network).isdisjoint(load.bus for load in network.loads):
         raise InputError(list(islands))
-    no_load = f"{network.reference}: no load and no plant is given; name them in --injections"
+    option = names.option("injections")
+    no_load = f"{network.reference}: no load and no plant is given; name them in {option}"
     return (*network.unsupported, *map(str, islands), *([] if network.loads else [no_load]))
 
 
 def _load_injection_series(
-    reference: str, path: Path, options: ReadOptions, intensities: Intensities
+    network: Network, options: ReadOptions, intensities: Intensities
 ) -> FlowSeries:
-    from gridpact.energy.grid import GridModel, load_network
+    from gridpact.energy.grid import GridModel
 
-    network = load_network(reference, Path())
-    injections = read_injections(path, network.buses)
+    injections = read_injections(options.injections, network.buses)
     if injections.step_s is not None:
-        _reject_snapshot_options(options, f"{path.name} has the starts of all snapshots")
+        _reject_snapshot_options(options, f"{injections.file} has the starts of all snapshots")
         hours = injections.step_s / SECONDS_PER_HOUR
     else:
         hours = 1.0 if options.hours is None else options.hours
@@ -255,37 +290,51 @@ def _load_injection_series(
         for bus, loaded in zip(network.buses, injections.loaded, strict=True)
         if loaded
     )
-    left_out = [*_list_exclusions(replace(network, loads=injected_loads)), *injections.remarks]
+    exclusions = _list_exclusions(replace(network, loads=injected_loads), options.names)
+    left_out = [*exclusions, *injections.remarks]
     mean_hours = hours if injections.step_s or options.hours else 0.0
     batches = injections.parts()
     if intensities.imports is not None:
         batches = _skip_import_gaps(injections, intensities.imports, mean_hours, left_out)
     flows = _solve_batches(GridModel(network), injections, batches, options.policy, left_out)
     first = next(flows)
-    intensities, idle = _match_plants(intensities, network.buses, first.flow)
-    left_out += idle
+    plants = ((f"generation:{bus.bus_id}", bus.bus_id) for bus in network.buses)
+    intensities = _match_plants(intensities, network.buses, plants, first.flow, left_out)
     parts = fill_intensities(chain([first], flows), (), intensities, mean_hours)
     return FlowSeries(first.flow.network, (), hours, True, parts, left_out)
 
 
 def _match_plants(
-    intensities: Intensities, buses: Sequence[Bus], flow: SolvedFlow
-) -> tuple[Intensities, list[str]]:
-    """Rename the factors that give a bus by its name, and describe those of idle plants.
+    intensities: Intensities,
+    buses: Sequence[Bus],
+    unit_buses: Iterable[tuple[str, str]],
+    flow: SolvedFlow,
+    left_out: list[str],
+) -> Intensities:
+    """Give a bus's factor to those of its units that have none, and `generation` to storage units.
 
     The same command must work on a day on which a plant stands still, so such a factor is dropped.
     """
+    kinds = dict(zip(flow.network.source_ids, flow.network.source_kind.tolist(), strict=True))
+    sources_by_bus = defaultdict(list)
+    for unit, bus in unit_buses:
+        if unit in kinds:
+            sources_by_bus[bus].append(unit)
     known = index_buses(buses)
-    factors, idle = {}, []
+    factors = {}
+    if generation := intensities.factors.get("generation"):
+        factors = {unit: generation for unit, kind in kinds.items() if kind == SourceKind.STORE}
+    own = {}
     for name, factor in intensities.factors.items():
         prefix, _, bus = name.partition(":")
         matches = known.get(bus, []) if prefix == "generation" else []
-        source = f"generation:{buses[matches[0]].bus_id}" if len(matches) == 1 else name
-        if len(matches) == 1 and source not in flow.network.source_ids:
-            idle.append(f"the factor of {name}, since nothing is generated there")
+        if len(matches) != 1:
+            own[name] = factor
+        elif sources := sources_by_bus[buses[matches[0]].bus_id]:
+            factors |= dict.fromkeys(sources, factor)
         else:
-            factors[source] = factor
-    return replace(intensities, factors=factors), idle
+            left_out.append(f"the factor of {name}, since nothing is generated there")
+    return replace(intensities, factors=factors | own)
 
 
 def _skip_import_gaps(

@@ -15,6 +15,7 @@ from gridpact.core.model.carbon import LoadKind, SolvedFlow, SourceKind, Trace
 from gridpact.core.output_files import replace_output, require_output_folder
 from gridpact.core.spreadsheets import FORMULA, NUMBER
 from gridpact.energy.carbon.series import StoreStates, TracedPart, gains_power
+from gridpact.energy.carbon.tracing import Tracer
 
 if TYPE_CHECKING:
     import polars as pl
@@ -96,6 +97,40 @@ def stores_frame(part: TracedPart) -> pl.DataFrame:
             "t_per_mwh": nothing if states is None else states.low_t_per_mwh,
             "t_per_mwh_max": nothing if states is None else states.high_t_per_mwh,
         },
+    )
+
+
+def build_shares_frame(part: TracedPart) -> pl.DataFrame:
+    """Return the power and carbon that each load gets from each source that reaches it."""
+    import polars as pl
+
+    flow = part.low.flow
+    network = flow.network
+    tracer = Tracer(network)
+    powers = flow.p_source_mw, flow.p_load_mw, flow.p_from_mw, flow.p_to_mw
+    none = np.empty(0, np.int64)
+    entries = [(none, none, none, np.empty(0))]
+    for row in range(len(flow.p_source_mw)):
+        # The tracer checks the whole flow at each call, so it gets one snapshot.
+        for block in tracer.shares(SolvedFlow(network, *(p_mw[row : row + 1] for p_mw in powers))):
+            sources = np.repeat(block.sources, np.diff(block.start))
+            entries.append((np.full(len(sources), row), block.bus, sources, block.p_mw))
+    columns = map(np.concatenate, zip(*entries, strict=True))
+    through = pl.DataFrame(dict(zip(("row", "bus", "source", "p_mw"), columns, strict=True)))
+    mix = through.with_columns(share=pl.col("p_mw") / pl.col("p_mw").sum().over("row", "bus"))
+    rows, loads = np.nonzero(flow.p_load_mw)
+    pairs = pl.DataFrame({"row": rows, "load": loads, "bus": network.load_bus[loads]}).join(
+        mix.filter(pl.col("p_mw") > 0.0), on=["row", "bus"], maintain_order="left_right"
+    )
+    rows, loads, sources = (pairs[name].to_numpy() for name in ("row", "load", "source"))
+    p_mw = flow.p_load_mw[rows, loads] * pairs["share"].to_numpy()
+    start_s = None if part.start_s is None else part.start_s[rows]
+    return pl.DataFrame(_build_snapshot_columns(part.first + rows, start_s, 1)).with_columns(
+        load=pl.Series(list(map(str, network.load_ids)), dtype=pl.String).gather(loads),
+        source=pl.Series(list(map(str, network.source_ids)), dtype=pl.String).gather(sources),
+        p_mw=p_mw,
+        t_per_h=p_mw * part.low.source_t_per_mwh[rows, sources],
+        t_per_h_max=p_mw * part.high.source_t_per_mwh[rows, sources],
     )
 
 

@@ -238,7 +238,7 @@ def test_a_file_without_a_solvable_snapshot_is_rejected(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("old", "new", "words"),
     [
-        ("load_mw", "load_kw", r"loads\.csv:1: 'load_mw' is not a column"),
+        ("load_mw", "load_kw", r"loads\.csv: has no column 'load_mw'"),
         ("12:00:00Z,b,", "12:00:00,b,", r"loads\.csv: has times without a UTC offset"),
         ("2024-06-01T14:00:00Z", "2024-06-31T14:00:00Z", r"loads\.csv:5: .* is not a time"),
         (",b2,0.003", ",bx,0.003", r"loads\.csv:3: bus 'bx' is not in the network; did you mean"),

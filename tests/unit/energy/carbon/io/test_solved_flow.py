@@ -22,7 +22,7 @@ from gridpact.energy.carbon.io.solved_flow import read_solved_flow
 from gridpact.energy.carbon.io.solved_flow_grid import (
     flow_to_trace,
     node_indices,
-    nominal_generation,
+    solve_nominal,
 )
 from gridpact.energy.carbon.io.solved_flow_reference import ReadOptions, load_flow_series
 from gridpact.energy.grid import load_network, nominal_load
@@ -179,10 +179,10 @@ def test_a_power_flow_becomes_a_flow_to_trace(tmp_path: Path) -> None:
     """Switched buses merge, shunts count as losses, and de-energised buses have no intensity."""
     network = load_network(f"csv:{grid_folder(tmp_path)}", Path())
     flow = power_flow(network, *nominal_load(network))
-    traceable = flow_to_trace(network, flow, nominal_generation(network, flow))
+    traceable = solve_nominal(network)
     assert traceable.network.bus_ids == ("a", "b", "far")
     assert node_indices(flow).tolist() == [0, 1, 1, 2]
-    assert traceable.network.source_ids == ("grid", "generation:b2")
+    assert traceable.network.source_ids == ("grid", "pv")
     assert traceable.network.load_ids == ("a", "b", "b2", "far", "export:grid", "shunt:iron")
     result = trace(traceable, np.array([0.4, 0.0]))
     grid_mw = traceable.p_source_mw[0, 0]
@@ -198,7 +198,7 @@ def test_a_power_flow_becomes_a_flow_to_trace(tmp_path: Path) -> None:
 def test_net_power_flow_serves_its_own_load_first(tmp_path: Path) -> None:
     network = load_network(f"csv:{grid_folder(tmp_path)}", Path())
     flow = power_flow(network, *nominal_load(network))
-    net = flow_to_trace(network, flow, nominal_generation(network, flow), MeterPolicy.NET)
+    net = solve_nominal(network, MeterPolicy.NET)
     assert net.p_load_mw[0, 2] == 0.0
     assert net.p_source_mw[0, 1] == pytest.approx(0.001, rel=1e-12)
     alone = flow_to_trace(network, flow)
@@ -211,7 +211,7 @@ def test_voltage_dependent_generator_uses_the_solved_voltage(tmp_path: Path) -> 
     loads = tuple(replace(load, p_shares=resistive) for load in network.loads)
     network = replace(network, loads=loads)
     flow = power_flow(network, *nominal_load(network))
-    traceable = flow_to_trace(network, flow, nominal_generation(network, flow))
+    traceable = solve_nominal(network)
     square = flow.vm_pu[0, 2] ** 2
     assert square < 0.9999
     assert traceable.p_source_mw[0, 1] == pytest.approx(0.004 * square, rel=1e-12)
@@ -244,7 +244,7 @@ def test_carbon_is_conserved_for_any_source_impedance(
     results = {}
     for name, network in (("ideal", ideal), ("own", replace(ideal, external_grids=(own,)))):
         flow = power_flow(network, *nominal_load(network))
-        solved = flow_to_trace(network, flow, nominal_generation(network, flow))
+        solved = solve_nominal(network)
         traced = trace(solved, np.array([0.4, 0.0]))
         arrives, loss = traced.flow.p_source_mw.sum(), (traced.flow.p_from_mw + traced.flow.p_to_mw)
         assert arrives == pytest.approx(traced.flow.p_load_mw.sum() + loss.sum(), rel=1e-12)
@@ -289,7 +289,7 @@ def test_factors_by_source_and_by_kind(tmp_path: Path) -> None:
     )
     assert traceable.low_t_per_mwh.tolist() == [[0.3, 0.02]]
     assert traceable.high_t_per_mwh.tolist() == [[0.3, 0.05]]
-    with pytest.raises(InputError, match=r"source generation:b2: has no intensity; give it"):
+    with pytest.raises(InputError, match=r"source pv: has no intensity; give it"):
         load_flow_to_trace(folder, {"import": low}, MeterPolicy.GROSS)
     with pytest.raises(InputError, match=r"--factor gird: names no source here; did you mean"):
         load_flow_to_trace(folder, {"gird": low, "import": low}, MeterPolicy.GROSS)

@@ -39,18 +39,18 @@ def edit(folder: Path, table: str, column: str, value: object) -> Path:
 
 def test_unsupported_elements_are_traced_from_their_results() -> None:
     result = gridpact.trace(FILE, FACTORS)
-    sources = {"external-grid-0": IMPORT_MW, "generation:bus-4": 3.0}
-    sources |= {"generation:bus-5": 1.0, "generation:bus-7": 0.5}
+    sources = {"external-grid-0": IMPORT_MW, "gen-0": 3, "gen-1": 0, "sgen-0": 1, "storage-0": 0.5}
     assert dict(result.sources.select("source", "p_mw").rows()) == pytest.approx(sources)
     totals = result.snapshots.row(0, named=True)
     assert totals["consumed_mw"] == pytest.approx(6 + 4 + 2 + 1.1)
     emitted_t_per_h = 0.4 * IMPORT_MW + 0.6 * 3
     assert totals["consumed_t_per_h"] + totals["lost_t_per_h"] == pytest.approx(emitted_t_per_h)
     buses = dict(result.buses.select("bus", "t_per_mwh").rows())
-    assert buses["transformer3w-0"] == buses["bus-2"] == pytest.approx(0.4)
+    assert [buses["transformer3w-0"], buses["bus-2"]] == pytest.approx([0.4, 0.4], rel=1e-14)
     assert buses["bus-6"] is None
     assert "bus-3" not in buses  # A closed switch joins it to bus-1.
     assert "pandapower" in result.left_out[0]
+    assert "load-2" in result.left_out[1]
 
 
 def test_net_metering_applies() -> None:
@@ -64,6 +64,8 @@ def test_net_metering_applies() -> None:
         ("", "converged", False, "not supported(.|\n)*has no results"),
         ("load", "index", 99, "load 99: has no result"),
         ("load", "in_service", False, "load 0: is out of service"),
+        ("load", "p_mw", 6.1, "load 0: has 6.1 MW"),
+        ("gen", "scaling", 0.5, "gen 0: has 1.5 MW"),
         ("load", "bus", 99, "bus-99"),
         ("load", "bus", 0, "do not balance"),
     ],
