@@ -16,7 +16,6 @@ import numpy as np
 import polars as pl
 
 from gridpact.core.errors import InputError, Problem, closest
-from gridpact.core.model import Side
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import INT64_MAX, MICRO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
 from gridpact.energy.tables.column_values import (
@@ -40,7 +39,7 @@ if TYPE_CHECKING:
 ENERGY = {"energy_wh": 1, "energy_kwh": WH_PER_KWH}
 PRICE = {"price_micro_per_kwh": 1, "price": MICRO_PER_CURRENCY, "price_per_kwh": MICRO_PER_CURRENCY}
 LIMIT = {"limit_micro_per_kwh": 1, "limit": MICRO_PER_CURRENCY, "limit_per_kwh": MICRO_PER_CURRENCY}
-SIDES = {"bid": Side.BID, "offer": Side.OFFER}
+SIDES = ("bid", "offer")
 _NAMES = ("participant", "slot", "side")
 _QUANTITIES = range(QUANTITY_MAX + 1)
 
@@ -98,7 +97,7 @@ def read_orders(
     if not len(table):
         table.check()
         raise InputError([Problem(table.name, "has no orders below the header; add one row each")])
-    slots, numbers, in_time = _read_slots(table, choose_zone(zone_argument, time_zone, table))
+    slots, numbers, in_time = read_slots(table, choose_zone(zone_argument, time_zone, table))
     slot_numbers, firsts, book = np.unique(numbers, return_index=True, return_inverse=True)
     remedy = "1.5 kWh is 1500 Wh" if table.factors["energy"] == 1 else "correct it"
     energy_wh = read_integers(table, "energy", _QUANTITIES, remedy)
@@ -110,9 +109,9 @@ def read_orders(
     book, energy_wh = book[rows], energy_wh[rows]
 
     ids = read_ids(table, "order_id") if "order_id" in table else pl.Series(rows)
-    ranks = _rank_orders(table, ids)
+    ranks = rank_orders(table, ids)
     labels = {"order_id": ids, "participant": read_ids(table, "participant"), "book": book}
-    is_bid = _read_sides(table)
+    is_bid = read_sides(table)
     price, limit = _read_prices(table, is_bid)
     remedy = "give milliseconds since 1970-01-01 UTC, or nothing"
     submitted_ms = read_integers(table, "submitted", range(INT64_MAX + 1), remedy, default=0)
@@ -135,7 +134,7 @@ def read_orders(
     )
 
 
-def _read_slots(table: Columns, zone: tzinfo) -> tuple[pl.Series, IntArray, bool]:
+def read_slots(table: Columns, zone: tzinfo) -> tuple[pl.Series, IntArray, bool]:
     """Return each row's slot as given and as a number or Unix seconds, and whether it is a time."""
     slots = table["slot"]
     if slots.dtype.is_temporal():
@@ -150,7 +149,7 @@ def _read_slots(table: Columns, zone: tzinfo) -> tuple[pl.Series, IntArray, bool
     return slots if (numbers < 0).any() else read_ids(table, "slot"), numbers, False
 
 
-def _rank_orders(table: Columns, ids: pl.Series) -> IntArray:
+def rank_orders(table: Columns, ids: pl.Series) -> IntArray:
     """Return each order's position among the sorted ids, and report repeated ids."""
     ranks = rank_ids(ids)
     if ranks.max(initial=-1) + 1 < len(ranks):
@@ -167,22 +166,20 @@ def _rank_orders(table: Columns, ids: pl.Series) -> IntArray:
     return ranks
 
 
-def _read_sides(table: Columns) -> BoolArray:
+def read_sides(table: Columns) -> BoolArray:
     """Return whether each order is a bid."""
     texts, codes = split_distinct(table["side"])
     names = [text.strip().casefold() for text in texts]
     table.report(
         "side",
         np.array([name not in SIDES for name in names], np.bool_)[codes],
-        lambda row: explain_side(table.show("side", row), names[codes[row]]),
+        lambda row: (
+            f"{table.show('side', row)} is not allowed{closest(names[codes[row]], SIDES)}; "
+            "write bid to buy, offer to sell"
+        ),
     )
     is_bid: BoolArray = np.array([name == "bid" for name in names], np.bool_)[codes]
     return is_bid
-
-
-def explain_side(cell: str, name: str) -> str:
-    """Return the message for a cell that names no side."""
-    return f"{cell} is not allowed{closest(name, SIDES)}; write bid to buy, offer to sell"
 
 
 def _read_prices(table: Columns, is_bid: BoolArray) -> tuple[IntArray, IntArray]:
@@ -221,6 +218,6 @@ def explain_cents(name: str, micro: int) -> str | None:
     )
 
 
-def slot_name(slot: int, *, in_time: bool | None) -> str:
+def slot_name(slot: int, *, in_time: bool) -> str:
     """Format a slot as in order files."""
     return f"{datetime.fromtimestamp(slot, UTC):%Y-%m-%dT%H:%M:%SZ}" if in_time else str(slot)

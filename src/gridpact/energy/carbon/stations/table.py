@@ -18,7 +18,8 @@ from gridpact.energy.grid.topology import topology_of
 from gridpact.energy.tables import fixed_point
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
-from gridpact.energy.tables.row_tables import filled_rows, number_columns
+from gridpact.energy.tables.row_tables import filled_rows
+from gridpact.energy.tables.table import missing_columns
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -118,7 +119,9 @@ def read_region(path: Path, network: Network, factors: Mapping[str, float]) -> R
         InputError: all problems of the table, by line.
     """
     table = open_table(path, known_columns=COLUMNS, keeps_zeros=True)
-    number_columns(table, COLUMNS, {}, {})  # Even an empty column is needed, to catch a typo.
+    # Even an empty column is needed, to catch a typo.
+    if missing := missing_columns(table, COLUMNS):
+        raise InputError([Problem(table.name, message) for message in missing.values()])
     log = ProblemLog(table.name, table.row_term)
     rows = filled_rows(table, [table.header[table.column_index(name)] for name in COLUMNS], log)
     decimal = fixed_point.decimal_point([rows["2"], rows["3"]])

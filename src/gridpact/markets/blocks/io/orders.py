@@ -4,23 +4,29 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import UTC
-from difflib import get_close_matches
 from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
 
+import numpy as np
 import polars as pl
 
-from gridpact.core.errors import InputError, closest, shown
-from gridpact.core.model import IntervalLabel, Side
+from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.core.model import Side
 from gridpact.core.units import QUANTITY_MAX, money_nano
-from gridpact.energy.tables.problems import ProblemLog
-from gridpact.energy.tables.reader import open_table
-from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
-from gridpact.energy.tables.timestamps import Clock, require_month_first
+from gridpact.energy.tables.column_values import read_ids, read_instants, read_integers
+from gridpact.energy.tables.columns import Columns
+from gridpact.energy.tables.row_tables import explain_number, parse_scaled
 from gridpact.energy.tables.writer import write_table
 from gridpact.markets.blocks.clearing import Block, Choice, Day
 from gridpact.markets.blocks.ladder import Ladder, SlotQuote
-from gridpact.markets.order_book.io import ENERGY, PRICE, SIDES, explain_side, slot_name
+from gridpact.markets.order_book.io import (
+    ENERGY,
+    PRICE,
+    rank_orders,
+    read_sides,
+    read_slots,
+    slot_name,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -30,8 +36,6 @@ if TYPE_CHECKING:
 NAMES = ("order_id", "slot", "side")
 WHOLE, LATER, PARENT = OF_BLOCKS = ("whole", "later_slots", "parent")
 ANSWERS = {"yes": True, "no": False, "": False}
-MISSPELT = 0.75
-"""Similarity above which a column name counts as misspelt; `participant` is not `parent`."""
 SLOTS_MAX = 4096
 PLACEMENTS_MAX = 100_000
 """Maximum total number of block start positions; beyond it one LP takes minutes."""
@@ -40,7 +44,6 @@ PLACEMENTS_MAX = 100_000
 class FileOrder(NamedTuple):
     """One row of an order file."""
 
-    line: int
     order_id: str
     slot: int
     """Slot number, or start in Unix seconds."""
@@ -77,140 +80,120 @@ def read_day(path: Path) -> FileDay:
     Raises:
         InputError: all that is wrong with the file, by line.
     """
-    table = open_table(path, known_columns=NAMES)
-    columns = number_columns(table, NAMES, {"energy": ENERGY, "price": PRICE}, {})
-    problem_log = ProblemLog(path.name, table.row_term)
-    texts = [*NAMES, *(name for name in OF_BLOCKS if table.column_index(name) >= 0)]
-    absent = [name for name in OF_BLOCKS if name not in texts]
-    for name in table.header:
-        if get_close_matches(name, absent, cutoff=MISSPELT):
-            problem_log.note_file(f"column {shown(name)} is not known{closest(name, absent)}")
-    frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], problem_log)
-    rows = _Rows(problem_log, columns)
-    month_first = require_month_first(frame["1"], path.name)
-    times = Clock(UTC, IntervalLabel.START, 0, month_first=month_first).times(frame["1"]).tolist()
-    names = (*texts, *columns)
-    orders = [
-        rows.read(line, time_s, dict(zip(names, (text.strip() for text in fields), strict=True)))
-        for time_s, (line, *fields) in zip(times, frame.iter_rows(), strict=True)
-    ]
-    valid_orders = [order for order in orders if order is not None]
-    if not orders:
-        problem_log.note_file("has no orders; add one row per order")
-    if not problem_log.count:
-        _check_links(valid_orders, problem_log)
-    if problem_log.count:
-        raise InputError(problem_log.problems())
-    day = _day(valid_orders, rows.in_time, problem_log)
-    if problem_log.count:
-        raise InputError(problem_log.problems())
-    return day
+    table = Columns(path, "orders", NAMES).select(
+        {**{name: (name,) for name in NAMES}, "energy": ENERGY, "price": PRICE},
+        {name: (name,) for name in OF_BLOCKS},
+    )
+    if not len(table):
+        table.check()
+        raise InputError([Problem(table.name, "has no orders; add one row per order")])
+    rank_orders(table, read_ids(table, "order_id"))
+    sides = [Side.BID if is_bid else Side.OFFER for is_bid in read_sides(table)]
+    energies_wh = _read_energies(table)
+    prices = read_integers(table, "price", range(QUANTITY_MAX + 1)).tolist()
+    blocks = _read_blocks(table)
+    # Ten digits or more are a time, such as Unix seconds.
+    if any(len(text) >= 10 for text in _list_texts(table, "slot")):
+        numbers, in_time = read_instants(table, "slot", UTC), True
+    else:
+        _, numbers, in_time = read_slots(table, UTC)
+    table.check()
+    ids = _list_texts(table, "order_id")
+    columns = ids, numbers.tolist(), sides, prices, energies_wh, *blocks
+    orders = [FileOrder(*row) for row in zip(*columns, strict=True)]
+    _report(table, PARENT, dict(_check_links(orders)))
+    table.check()
+    return _day(orders, table.name, in_time=in_time)
 
 
-class _Rows(RowReader):
-    def __init__(self, problem_log: ProblemLog, columns: Mapping[str, tuple[str, int]]) -> None:
-        super().__init__(problem_log, columns)
-        self._lines: dict[str, int] = {}
-        self.in_time: bool | None = None
-        """Whether slots are times rather than numbers; None before the first row."""
+def _list_texts(table: Columns, key: str) -> list[str]:
+    return table[key].fill_null("").to_list() if key in table else [""] * len(table)
 
-    def read(self, line: int, time_s: int, texts: Mapping[str, str]) -> FileOrder | None:
-        """Return one order, or None if the row is invalid."""
-        before = self.problem_log.count
-        side = self._side(line, texts)
-        energy_wh = [
-            self.number(line, "energy", text, 1, QUANTITY_MAX)
-            for text in texts["energy"].split() or [""]
-        ]
-        price = self.number(line, "price", texts["price"], 0, QUANTITY_MAX)
-        whole = ANSWERS.get(texts.get(WHOLE, "").casefold())
+
+def _report(table: Columns, key: str, faults: Mapping[int, str]) -> None:
+    """Report a column's faults, which are given by row."""
+    table.report(key, np.isin(np.arange(len(table)), list(faults)), faults.__getitem__)
+
+
+def _read_energies(table: Columns) -> list[list[int]]:
+    """Return each order's Wh by slot, from cells with one or more numbers."""
+    factor = table.factors["energy"]
+    energies_wh: list[list[int]] = []
+    faults = {}
+    for row, cell in enumerate(_list_texts(table, "energy")):
+        energies_wh.append([])
+        for text in cell.split() or [""]:
+            energy_wh, is_exact = parse_scaled(text, factor)
+            if energy_wh is None or not is_exact or not 1 <= energy_wh <= QUANTITY_MAX:
+                reason = explain_number(text, factor, 1, QUANTITY_MAX, "correct it")
+                faults[row] = f"{table.names['energy']} {shown(text)} {reason}"
+            energies_wh[row].append(energy_wh or 0)
+    _report(table, "energy", faults)
+    return energies_wh
+
+
+def _read_blocks(table: Columns) -> tuple[list[bool], list[int], list[str]]:
+    """Return whether each order is all-or-nothing, how much later it may start, and its parent."""
+    answers, delays, parents = (_list_texts(table, name) for name in OF_BLOCKS)
+    wholes, later_slots = [], []
+    faults = {}
+    for row, (answer, delay, parent) in enumerate(zip(answers, delays, parents, strict=True)):
+        whole = ANSWERS.get(answer.casefold())
+        later = int(delay) if delay.isdecimal() and len(delay) < 10 else SLOTS_MAX if delay else 0
         if whole is None:
-            self.note(line, f"{WHOLE} {shown(texts[WHOLE])} is not allowed; write yes or no")
-        later, parent = texts.get(LATER, "") or "0", texts.get(PARENT, "")
-        if not later.isdecimal() or int(later) >= SLOTS_MAX:
-            self.note(line, f"{LATER} {shown(later)} is not allowed; allowed: 0 to {SLOTS_MAX - 1}")
-            later = "0"
-        if whole is False and (parent or int(later)):
-            message = (
+            faults[row] = f"{WHOLE} {shown(answer)} is not allowed; write yes or no"
+        elif later >= SLOTS_MAX:
+            faults[row] = f"{LATER} {shown(delay)} is not allowed; allowed: 0 to {SLOTS_MAX - 1}"
+        elif not whole and (parent or later):
+            faults[row] = (
                 f"only an all-or-nothing order can start later or have a parent; set {WHOLE} to yes"
             )
-            self.note(line, message)
-        slot = self._slot(line, time_s, texts["slot"])
-        if self.problem_log.count > before:
-            return None
-        return FileOrder(
-            line, texts["order_id"], slot, side, price, energy_wh, bool(whole), int(later), parent
-        )
-
-    def _side(self, line: int, texts: Mapping[str, str]) -> Side:
-        """Return the side of an order, and check that its id is unique."""
-        order_id = texts["order_id"]
-        first = self._lines.setdefault(order_id, line)
-        if not order_id:
-            self.note(line, "has no order_id; give every order a unique id")
-        elif first != line:
-            place = f"{self.problem_log.unit} {first}"
-            self.note(line, f"order_id {shown(order_id)} is already used in {place}; rename one")
-        side = texts["side"].casefold()
-        if side not in SIDES:
-            self.note(line, explain_side(f"side {shown(texts['side'])}", side))
-        return SIDES.get(side, Side.BID)
-
-    def _slot(self, line: int, time_s: int, text: str) -> int:
-        """Return a slot's number or start time; a file must not mix the two."""
-        number = int(text) if text.isdecimal() and len(text) < 10 else None
-        if number is None and time_s < 0:
-            self.note(line, f"slot {shown(text)} is neither a number nor a time in UTC")
-            return 0
-        if self.in_time not in (None, number is None):
-            message = f"slot {shown(text)}: the file mixes times and numbers; use only one form"
-            self.note(line, message)
-        self.in_time = number is None
-        return time_s if number is None else number
+        wholes.append(bool(whole))
+        later_slots.append(later)
+    _report(table, WHOLE, faults)
+    return wholes, later_slots, parents
 
 
-def _check_links(orders: Sequence[FileOrder], problem_log: ProblemLog) -> None:
-    """Report parents that are not blocks, and cycles of linked blocks."""
+def _check_links(orders: Sequence[FileOrder]) -> Iterator[tuple[int, str]]:
+    """Yield the row and fault of parents that are not blocks, and of cycles of linked blocks."""
     blocks = {order.order_id: order for order in orders if order.whole}
-    for order in orders:
+    for row, order in enumerate(orders):
         if not order.parent:
             continue
         if order.parent not in blocks:
             hint = closest(order.parent, list(blocks))
-            message = f"parent {shown(order.parent)} is not an all-or-nothing order{hint}"
-            problem_log.note(order.line, message)
+            yield row, f"parent {shown(order.parent)} is not an all-or-nothing order{hint}"
             continue
         above = [order.order_id]
         while (parent := blocks[above[-1]].parent) in blocks and parent not in above:
             above.append(parent)
         if parent == order.order_id:
-            message = (
-                f"is its own parent: {' -> '.join([*above, parent])}; remove one of these links"
-            )
-            problem_log.note(order.line, message)
+            cycle = " -> ".join([*above, parent])
+            yield row, f"is its own parent: {cycle}; remove one of these links"
 
 
-def _day(orders: Sequence[FileOrder], in_time: bool | None, problem_log: ProblemLog) -> FileDay:
+def _day(orders: Sequence[FileOrder], file: str, *, in_time: bool) -> FileDay:
     """Arrange orders into the consecutive slots of one day, including empty slots."""
     first = min(order.slot for order in orders)
     step = gcd(*(order.slot - first for order in orders)) if in_time else 1
+    faults = []
     if not step:
         if any(order.slots > 1 for order in orders):
-            problem_log.note_file(
+            faults.append(
                 "has only one start time, so the slot length is unknown; use a slot number instead"
             )
         step = 1
     count = max((order.slot - first) // step + order.slots for order in orders)
     placements = sum(order.later_slots + 1 for order in orders if order.whole)
     if count > SLOTS_MAX:
-        problem_log.note_file(f"spans {count} slots; allowed: up to {SLOTS_MAX}")
+        faults.append(f"spans {count} slots; allowed: up to {SLOTS_MAX}")
     if placements > PLACEMENTS_MAX:
         message = (
             f"has blocks that have {placements} possible starts; allowed: up to {PLACEMENTS_MAX}"
         )
-        problem_log.note_file(f"{message}; lower {LATER}")
-    if problem_log.count:
-        return FileDay(Day([], []), [], [], [])
+        faults.append(f"{message}; lower {LATER}")
+    if faults:
+        raise InputError([Problem(file, message) for message in faults])
     blocks = [order for order in orders if order.whole]
     indexes = {order.order_id: index for index, order in enumerate(blocks)}
     quotes: list[list[FileOrder]] = [[] for _ in range(count)]
