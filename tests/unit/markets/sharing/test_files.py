@@ -67,6 +67,11 @@ def test_semicolons_bring_decimal_commas(tmp_path: Path) -> None:
     assert allocate_file(tmp_path, text).surplus_wh.tolist() == [[484, 0]]
 
 
+def test_other_columns_are_ignored(tmp_path: Path) -> None:
+    text = "start,meter,import_wh,export_wh,shared_kwh\n2024-06-01 00:00,a,1,0,x\n"
+    assert list(read_metered(write_meters(tmp_path, text), UTC).amounts) == ["import", "export"]
+
+
 def test_the_repeated_hour_is_resolved_per_meter(tmp_path: Path) -> None:
     rows = "".join(
         f"2024-10-27 {hour},{meter},1,{wh}\n"

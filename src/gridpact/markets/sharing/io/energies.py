@@ -21,7 +21,7 @@ from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.tables.column_values import read_ids, read_instants, read_integers
 from gridpact.energy.tables.columns import Columns
 from gridpact.energy.tables.fixed_point import ONE, above, parse, parse_number, whole_wh
-from gridpact.energy.tables.header import normalise_name
+from gridpact.energy.tables.header import compact_name, normalise_name
 from gridpact.energy.tables.row_tables import Forms
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, require_month_first
 
@@ -84,7 +84,12 @@ def open_energies(
         wanted = [START, METER, *(list(forms)[-1] for forms in (required or optional).values())]
         message = "has an unexpected layout; give a row for each interval and meter, with the "
         raise InputError([Problem(table.name, f"{message}columns {', '.join(wanted)}")])
-    table.select({START: (START, "slot"), METER: (METER, "participant"), **required}, optional)
+    # A grid operator's `shared_kwh` is no misspelt `share_percent`, so absent ones are not sought.
+    header = set(map(compact_name, table.header))
+    present = {
+        key: forms for key, forms in optional.items() if header & {*map(compact_name, forms)}
+    }
+    table.select({START: (START, "slot"), METER: (METER, "participant"), **required}, present)
     if not len(table):
         table.check()
         raise InputError([Problem(table.name, "has no rows; give one for each interval and meter")])
