@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 
     from gridpact.community.billing.issue_log import MemberDocument
     from gridpact.community.database.period_facts import PeriodFacts
+    from gridpact.community.database.write_offs import WriteOffVat
     from gridpact.community.invoicing.types import Document, Line
     from gridpact.community.settings import Settings
-    from gridpact.community.views.books.records import Reduction
 
 
 class LostDeduction(NamedTuple):
@@ -65,7 +65,7 @@ class Deductions:
         self,
         settings: Settings,
         documents: Iterable[MemberDocument],
-        reductions: Iterable[Reduction],
+        reductions: Iterable[WriteOffVat],
         facts: Mapping[str, PeriodFacts],
     ) -> None:
         ordered = sorted(documents, key=lambda item: item.document.issued)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import date
 from sqlite3 import Connection
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from gridpact.community.billing.issue_log import MemberDocument
 from gridpact.community.database.cache import cache_query
@@ -13,7 +13,7 @@ from gridpact.community.database.invoices import select_documents, select_owners
 from gridpact.community.database.journal import select_journal
 from gridpact.community.database.other_entries import select_vouchers
 from gridpact.community.database.period_facts import PeriodFacts, read_period_facts
-from gridpact.community.database.write_offs import select_write_off_vat
+from gridpact.community.database.write_offs import WriteOffVat, select_write_off_vat
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import Vat
 from gridpact.community.members.directory import read_people
@@ -29,19 +29,9 @@ if TYPE_CHECKING:
     from gridpact.community.database.accounts import Settlement
     from gridpact.community.database.journal import JournalRow
     from gridpact.community.database.other_entries import Entry
-    from gridpact.community.invoicing.types import Document, Party, VatTotal
+    from gridpact.community.invoicing.types import Document, Party
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
-
-
-class Reduction(NamedTuple):
-    """An amount by which a supply's price falls without a document; negative for a reversal."""
-
-    day: date
-    voucher: str
-    number: str
-    """The document of the supply."""
-    total: VatTotal
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +55,7 @@ class Records:
     """Number of the ledger's entries that the books lack."""
     unknown_rows: list[str]
     """The documents that were recovered without all their rows."""
-    reductions: list[Reduction]
+    reductions: list[WriteOffVat]
     """The reductions that take VAT back, by document and rate."""
     facts: dict[str, PeriodFacts]
     """The fees and VAT statuses with which periods were invoiced."""
@@ -104,18 +94,14 @@ class Records:
         raise InputError([Problem(name, text)])
 
 
-def _select_reductions(db: Connection) -> list[Reduction]:
-    return [Reduction(*row) for row in select_write_off_vat(db)]
-
-
-read_reductions = cache_query(_select_reductions)
+read_reductions = cache_query(select_write_off_vat)
 
 
 @cache_query
 def _read_vouchers(
     db: Connection,
 ) -> tuple[
-    list[MemberDocument], list[JournalRow], dict[str, Entry], dict[str, str], list[Reduction]
+    list[MemberDocument], list[JournalRow], dict[str, Entry], dict[str, str], list[WriteOffVat]
 ]:
     issued = [MemberDocument(*item) for item in select_documents(db)]
     return (
@@ -123,7 +109,7 @@ def _read_vouchers(
         select_journal(db),
         select_vouchers(db),
         select_owners(db),
-        _select_reductions(db),
+        select_write_off_vat(db),
     )
 
 

@@ -17,9 +17,9 @@ from gridpact.core.units import floor_divide
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+    from gridpact.community.database.write_offs import WriteOffVat
     from gridpact.community.invoicing.types import Document
     from gridpact.community.settings import Settings
-    from gridpact.community.views.books.records import Reduction
 
 REVERSE_CHARGE_TEXT = "reverse charge"
 """The text of the journal's rows for this VAT."""
@@ -61,7 +61,7 @@ class ReverseCharge(NamedTuple):
 
 
 def list_reverse_charges(
-    settings: Settings, documents: Iterable[Document], reductions: Iterable[Reduction]
+    settings: Settings, documents: Iterable[Document], reductions: Iterable[WriteOffVat]
 ) -> Iterator[ReverseCharge]:
     """Yield the purchases under reverse charge; cancellations and write-offs are negative."""
     notes = {item.number: item for item in documents if item.kind == "self_billed"}
