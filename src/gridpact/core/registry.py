@@ -63,8 +63,6 @@ class Listing(NamedTuple):
     """Market-specific part of reports: a `gridpact.simulation.reports.market.MarketReport`."""
     match: str = ""
     """Matching function, if the market has an order book: `(bids, offers, tie) -> Matching`."""
-    matches_many: bool = False
-    """Whether `match` takes the orders of many books at once, told apart by `Orders.book`."""
     settings: str = ""
     """Reader of its scenario keys: a `SettingsReader` of `simulation.scenario.market_settings`."""
     scenarios: str = ""
@@ -100,6 +98,8 @@ class Listing(NamedTuple):
     leader_program: str = ""
     """Module that runs one validator with the `leader_solver` duty in a simulation, given a seed
     and a folder."""
+    matches_many: bool = False
+    """Whether `match` takes the orders of many books at once, told apart by `Orders.book`."""
 
 
 _NO_ORDERS = Feature.ORDER_BOOK | Feature.GATES | Feature.TIES | Feature.LOCAL_PRICES

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 import numpy as np
 import polars as pl
 
-from gridpact.core.units import MICRO_PER_CURRENCY, WH_PER_KWH
 from gridpact.ledger.orderbook.matching import sum_by_book
 
 if TYPE_CHECKING:
@@ -92,19 +91,4 @@ def tabulate_unmatched(table: OrderTable, matching: Matching) -> pl.DataFrame:
     }
     return pl.DataFrame(columns).hstack(
         labels.drop("order_id", "participant", "book").get_columns()
-    )
-
-
-def tabulate_file(trades: pl.DataFrame) -> pl.DataFrame:
-    """Return the columns of a file of trades, from a table of trades whose slots are texts."""
-    number = pl.int_range(pl.len()).over("slot")
-    # polars would multiply by the reciprocal, and give 0.009000000000000001 kWh for 9 Wh.
-    price_sums = trades["price_sum_micro_per_kwh"].to_numpy()
-    return trades.select(
-        "slot",
-        pl.format("{}.{}", "slot", number).alias("trade_id"),
-        pl.col("stage", "seller_order", "buyer_order", "energy_wh"),
-        pl.col("price_sum_micro_per_kwh", "payment_nano"),
-        pl.Series("energy_kwh", trades["energy_wh"].to_numpy() / WH_PER_KWH),
-        pl.Series("price_per_kwh", price_sums / (2 * MICRO_PER_CURRENCY)),
     )

@@ -69,11 +69,7 @@ def _build_command(name: str) -> Callable[..., None]:
         import polars as pl
 
         from gridpact.energy.tables.writer import write_table
-        from gridpact.markets.order_book.result_tables import (
-            tabulate_file,
-            tabulate_slots,
-            tabulate_trades,
-        )
+        from gridpact.markets.order_book.result_tables import tabulate_slots, tabulate_trades
         from gridpact.markets.order_book.table_clearing import clear_table
 
         table, matching = clear_table(file, name, tie, time_zone, ("--tie", "--time-zone"))
@@ -83,7 +79,7 @@ def _build_command(name: str) -> Callable[..., None]:
         if output is not None:
             with suppress(OSError):  # Writing the file reports what is wrong with the path.
                 output.parent.mkdir(exist_ok=True)
-            rows = tabulate_file(trades)
+            rows = _tabulate_file(trades)
             write_table(output, rows if len(table.slots) > 1 else rows.drop("slot"))
         slots = tabulate_slots(table, matching).to_dicts()
         if as_json:
@@ -99,6 +95,21 @@ def _build_command(name: str) -> Callable[..., None]:
             typer.echo(f"trades written to {output}")
 
     return command
+
+
+def _tabulate_file(trades: pl.DataFrame) -> pl.DataFrame:
+    """Return the columns of the output file, with amounts in exact and in ordinary units."""
+    import polars as pl
+
+    from gridpact.apps.api.units import convert_units
+
+    trade_id = pl.format("{}.{}", "slot", pl.int_range(pl.len()).over("slot"))
+    amounts = trades["energy_wh", "price_sum_micro_per_kwh"]
+    return trades.select(
+        "slot",
+        trade_id.alias("trade_id"),
+        pl.col("stage", "seller_order", "buyer_order", *amounts.columns, "payment_nano"),
+    ).hstack(convert_units(amounts))
 
 
 def _print_slots(slots: list[dict[str, Any]]) -> None:
