@@ -46,7 +46,8 @@ def read_ids(table: Columns, key: str) -> pl.Series:
         integers = ids.cast(pl.Int64, strict=False)
         if not integers.has_nulls() and (integers.cast(ids.dtype) == ids).all():
             return integers
-    if ids.dtype.base_type() in _TEXTS:
+    # One search clears the usual ids, which are printable ASCII without spaces.
+    if ids.dtype.base_type() in _TEXTS and not ids.cast(pl.String).str.contains("^[!-~]+$").all():
         texts = ids.cast(pl.String).str.strip_chars()
         ids = texts if ids.dtype == pl.String else ids
         if (is_blank := texts == "").any():
