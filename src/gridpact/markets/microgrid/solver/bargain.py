@@ -38,7 +38,7 @@ class MicrogridClearing:
     alone: Solution
     """Stand-alone solution, the disagreement point."""
     together: Solution
-    """Joint solution with the least trade; equal to `alone` if trade gains nothing."""
+    """Joint solution; equal to `alone` if trade gains nothing."""
     weights: FloatArray
     """Each microgrid's share of the surplus, shape (M,); the shares sum to 1."""
     surplus: float
@@ -126,7 +126,7 @@ def clear_microgrids(
     price, energy = scales(programme)
     if surplus <= apart.slack + together.slack + SURPLUS_MIN * price * energy:
         surplus, together = 0.0, apart
-    else:
+    elif terms.fee_per_side_micro_per_kwh == 0:  # A fee already rules out trade that saves nothing.
         together = minimise_trade(programme, together)
     saved = apart.costs - together.costs
     return MicrogridClearing(

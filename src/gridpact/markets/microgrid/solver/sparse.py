@@ -78,10 +78,21 @@ class _PresolvedForm:
     def __init__(self, form: Form) -> None:
         self.form = form
         self.free = form.upper > form.lower
-        matrix = sparse.csr_matrix(form.matrix[:, self.free])
-        self.filled = np.diff(matrix.indptr) > 0
-        self.matrix = sparse.csc_matrix(matrix[self.filled])
-        self.curvature = sparse.csc_matrix(sparse.diags_array(form.curvature[self.free]))
+        # Both matrices are built from their arrays: for a day of a few microgrids, SciPy's
+        # conversions between formats take longer than the solver.
+        matrix = form.matrix[:, self.free]
+        count = matrix.shape[1]
+        self.filled = np.bincount(matrix.indices, minlength=len(form.constants)) > 0
+        rows = (np.cumsum(self.filled) - 1)[matrix.indices]
+        self.matrix = sparse.csc_matrix(
+            (matrix.data, rows, matrix.indptr), shape=(self.filled.sum(), count)
+        )
+        curvature = form.curvature[self.free]
+        curved = np.flatnonzero(curvature)
+        starts = np.searchsorted(curved, np.arange(count + 1))
+        self.curvature = sparse.csc_matrix(
+            (curvature[curved], curved, starts), shape=(count, count)
+        )
         fixed = np.where(self.free, 0.0, form.lower)
         self.constants = (form.constants - form.matrix @ fixed)[self.filled]
         self.cost = form.cost[self.free]
