@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
@@ -12,13 +11,14 @@ from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.energy.carbon.kernels import find_invalid_snapshot
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from numpy.typing import NDArray
 
     from gridpact.core.model.carbon import FloatArray, IntArray, SolvedFlow
 
     BoolArray = NDArray[np.bool_]
+    Locate = Callable[[int], str]
 
 BALANCE_FLOOR_MW = 1e-7
 """Absolute bus mismatch tolerance: 0.1 W, the residual of a 100-bus solution to 1e-8 MVA."""
@@ -27,11 +27,16 @@ BALANCE_RELATIVE = 1e-6
 T_PER_MWH_MAX = 3.0
 """Maximum intensity; lignite at 20 % efficiency gives about 1.8, so more is a wrong unit."""
 PROBLEMS_MAX = 20
-_NUMBERED = re.compile(r"\Asnapshot (\d+)\b")
 
 
 class TracingError(GridpactError):
     """The flow cannot be traced, for example because it circulates in a loop without a source."""
+
+
+def locate_snapshot(row: int, first: int = 0, start_s: IntArray | None = None) -> str:
+    """Name a row of a batch that begins with snapshot `first` of its series, for a message."""
+    start = "" if start_s is None else f" ({start_text(int(start_s[row]))})"
+    return f"snapshot {first + row}{start}"
 
 
 def check_flow(
@@ -39,12 +44,14 @@ def check_flow(
     *,
     floor_mw: float = BALANCE_FLOOR_MW,
     relative: float = BALANCE_RELATIVE,
+    locate: Locate = locate_snapshot,
 ) -> None:
     """Check that a flow is a valid power flow solution.
 
     Args:
         floor_mw: absolute tolerance of the power mismatch at a bus.
         relative: additional tolerance, as a share of the bus's inflow plus outflow.
+        locate: returns the name of a row's snapshot in messages.
 
     Raises:
         InputError: a wrong shape, a non-finite value, a negative source or load, a bus that does
@@ -67,16 +74,17 @@ def check_flow(
     )
     if snapshot < 0:
         return
-    _check_values(flow, snapshot, floor_mw)
+    where = locate(snapshot)
+    _check_values(flow, snapshot, floor_mw, where)
     message = (
         f"inflow minus outflow is {missing:+.6g} MW; the tolerance is {floor_mw:g} MW and a "
         f"fraction of {relative:g} of the power through the bus; add the missing load, source or "
         "branch"
     )
-    raise InputError([Problem(f"snapshot {snapshot}: bus {network.bus_ids[bus]}", message)])
+    raise InputError([Problem(f"{where}: bus {network.bus_ids[bus]}", message)])
 
 
-def _check_values(flow: SolvedFlow, snapshot: int, floor_mw: float) -> None:
+def _check_values(flow: SolvedFlow, snapshot: int, floor_mw: float, where: str) -> None:
     """Reject non-finite powers, negative sources or loads, and branches with two outflows."""
     network = flow.network
     for name, ids, values, remedy in (
@@ -85,22 +93,24 @@ def _check_values(flow: SolvedFlow, snapshot: int, floor_mw: float) -> None:
     ):
         bad = ~(values[snapshot] >= 0.0) | np.isinf(values[snapshot])
         _reject_flagged(
-            bad, name, ids, values, f"MW is not allowed; allowed: >= 0; {remedy}", snapshot
+            bad, name, ids, values[snapshot], f"MW is not allowed; allowed: >= 0; {remedy}", where
         )
     ids = network.branch_ids
     for values in (flow.p_from_mw, flow.p_to_mw):
         bad = ~np.isfinite(values[snapshot])
         _reject_flagged(
-            bad, "branch", ids, values, "is not a number; solve the flow first", snapshot
+            bad, "branch", ids, values[snapshot], "is not a number; solve the flow first", where
         )
     bad = (flow.p_from_mw[snapshot] < -floor_mw) & (flow.p_to_mw[snapshot] < -floor_mw)
     message = (
         "MW flows out of its from-end while power also flows out of its to-end; correct a sign"
     )
-    _reject_flagged(bad, "branch", ids, -flow.p_from_mw, message, snapshot)
+    _reject_flagged(bad, "branch", ids, -flow.p_from_mw[snapshot], message, where)
 
 
-def check_intensity(flow: SolvedFlow, t_per_mwh: FloatArray) -> FloatArray:
+def check_intensity(
+    flow: SolvedFlow, t_per_mwh: FloatArray, locate: Locate = locate_snapshot
+) -> FloatArray:
     """Validate intensities of shape (G,) or (T, G), and return a contiguous (T, G) array.
 
     Raises:
@@ -119,7 +129,9 @@ def check_intensity(flow: SolvedFlow, t_per_mwh: FloatArray) -> FloatArray:
         snapshot = int(np.flatnonzero(bad.any(axis=1))[0])
         message = f"t/MWh is not allowed; allowed: 0 to {T_PER_MWH_MAX:g}; 400 g/kWh is 0.4"
         ids = flow.network.source_ids
-        _reject_flagged(bad[snapshot], "source", ids, intensities, message, snapshot)
+        _reject_flagged(
+            bad[snapshot], "source", ids, intensities[snapshot], message, locate(snapshot)
+        )
     return intensities
 
 
@@ -153,36 +165,13 @@ def _check_shapes(flow: SolvedFlow) -> None:
 
 
 def _reject_flagged(
-    bad: BoolArray, name: str, ids: Sequence[str], values: FloatArray, message: str, snapshot: int
+    bad: BoolArray, name: str, ids: Sequence[str], values: FloatArray, message: str, where: str
 ) -> None:
     indices = np.flatnonzero(bad)[:PROBLEMS_MAX].tolist()
     if indices:
         raise InputError(
-            [
-                Problem(
-                    f"snapshot {snapshot}: {name} {ids[i]}", f"{values[snapshot, i]:g} {message}"
-                )
-                for i in indices
-            ]
+            [Problem(f"{where}: {name} {ids[i]}", f"{values[i]:g} {message}") for i in indices]
         )
-
-
-def renumber_snapshots(
-    error: InputError | TracingError, first: int, start_s: IntArray | None = None
-) -> InputError | TracingError:
-    """Rewrite an error's snapshot numbers relative to the whole series, adding start times."""
-
-    def renumber(text: str) -> str:
-        match = _NUMBERED.match(text)
-        if match is None:
-            return text
-        index = int(match[1])
-        start = "" if start_s is None else f" ({start_text(int(start_s[index]))})"
-        return f"snapshot {first + index}{start}{text[match.end() :]}"
-
-    if isinstance(error, InputError):
-        return InputError([Problem(renumber(p.where), p.message) for p in error.problems])
-    return TracingError(renumber(str(error)))
 
 
 def start_text(start_s: int) -> str:

@@ -7,17 +7,13 @@ bounds. Storage states carry over between batches, separately for each bound.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.energy.carbon.checks import (
-    BALANCE_FLOOR_MW,
-    BALANCE_RELATIVE,
-    TracingError,
-    renumber_snapshots,
-)
+from gridpact.energy.carbon.checks import BALANCE_FLOOR_MW, BALANCE_RELATIVE, locate_snapshot
 from gridpact.energy.carbon.storage import EMPTY_MWH, Store, trace_with_stores
 from gridpact.energy.carbon.tracing import Tracer
 
@@ -91,24 +87,24 @@ def trace_series(
         if (part.low_t_per_mwh > part.high_t_per_mwh).any():
             message = "exceeds the upper bound for some source; swap the bounds"
             raise InputError([Problem("low_t_per_mwh", message)])
-        try:
-            if stores:
-                low = trace_with_stores(tracer, part.flow, part.low_t_per_mwh, low_stores, hours)
-                high = low
-                if not exact:
-                    high = trace_with_stores(
-                        tracer, part.flow, part.high_t_per_mwh, high_stores, hours
-                    )
-                states = _build_states(low_stores, low.energy_mwh, low.carbon_t, high.carbon_t)
-                low_stores, high_stores = low.stores, high.stores
-                traces = low.trace, high.trace
-            else:
-                states = None
-                lower = tracer.trace(part.flow, part.low_t_per_mwh)
-                upper = lower if exact else tracer.trace(part.flow, part.high_t_per_mwh)
-                traces = lower, upper
-        except (InputError, TracingError) as error:
-            raise renumber_snapshots(error, first, part.start_s) from error
+        locate = partial(locate_snapshot, first=first, start_s=part.start_s)
+        if stores:
+            low = trace_with_stores(
+                tracer, part.flow, part.low_t_per_mwh, low_stores, hours, locate
+            )
+            high = low
+            if not exact:
+                high = trace_with_stores(
+                    tracer, part.flow, part.high_t_per_mwh, high_stores, hours, locate
+                )
+            states = _build_states(low_stores, low.energy_mwh, low.carbon_t, high.carbon_t)
+            low_stores, high_stores = low.stores, high.stores
+            traces = low.trace, high.trace
+        else:
+            states = None
+            lower = tracer.trace(part.flow, part.low_t_per_mwh, locate)
+            upper = lower if exact else tracer.trace(part.flow, part.high_t_per_mwh, locate)
+            traces = lower, upper
         yield TracedPart(first, part.start_s, *traces, states)
         first += len(part.flow.p_source_mw)
 

@@ -8,18 +8,20 @@ Storage losses raise the intensity of the remaining energy, so all absorbed carb
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import LoadKind, SolvedFlow, SourceKind, Trace
-from gridpact.energy.carbon.checks import TracingError, renumber_snapshots
+from gridpact.energy.carbon.checks import locate_snapshot
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model.carbon import FloatArray
+    from gridpact.energy.carbon.checks import Locate
     from gridpact.energy.carbon.tracing import Tracer
 
 EMPTY_MWH = 1e-9
@@ -72,6 +74,7 @@ def trace_with_stores(
     t_per_mwh: FloatArray,
     stores: Sequence[Store],
     hours: float,
+    locate: Locate = locate_snapshot,
 ) -> StoredTrace:
     """Trace snapshots sequentially, because discharge intensity depends on earlier charging.
 
@@ -81,6 +84,7 @@ def trace_with_stores(
         t_per_mwh: shape (G,) or (T, G); the values for storage units are ignored.
         stores: storage states before the first snapshot.
         hours: duration of a snapshot, > 0.
+        locate: returns the name of a row's snapshot in messages.
 
     Raises:
         InputError: as for `trace`; also if a unit is not in the network, has values out of range,
@@ -98,29 +102,31 @@ def trace_with_stores(
     parts = []
     states = list(stores)
     for t in range(len(intensity)):
+        where = partial(_locate_after, locate, t)
         for n, (source, _) in enumerate(indices):
             intensity[t, source] = _discharge_intensity(
-                states[n], flow.p_source_mw[t, source], hours, t
+                states[n], flow.p_source_mw[t, source], hours, where
             )
         snapshot_flow = SolvedFlow(
             flow.network,
             *(values[t : t + 1] for values in (flow.p_source_mw, flow.p_load_mw)),
             *(values[t : t + 1] for values in (flow.p_from_mw, flow.p_to_mw)),
         )
-        try:
-            parts.append(tracer.trace(snapshot_flow, intensity[t : t + 1]))
-        except (InputError, TracingError) as error:
-            raise renumber_snapshots(error, t) from error
+        parts.append(tracer.trace(snapshot_flow, intensity[t : t + 1], where))
         for n, (source, load) in enumerate(indices):
             charged_t = float(parts[-1].load_t_per_h[0, load]) * hours
             discharged_mwh = float(flow.p_source_mw[t, source]) * hours
             charged_mwh = float(flow.p_load_mw[t, load]) * hours
             states[n] = _advance(states[n], charged_mwh, charged_t, discharged_mwh)
-            _check_capacity(states[n], charged_mwh, t)
+            _check_capacity(states[n], charged_mwh, where)
             energy[t, n], carbon[t, n] = states[n].energy_mwh, states[n].carbon_t
     bus = np.concatenate([part.bus_t_per_mwh for part in parts])
     branch = np.concatenate([part.branch_t_per_mwh for part in parts])
     return StoredTrace(Trace(flow, intensity, bus, branch), tuple(states), energy, carbon)
+
+
+def _locate_after(locate: Locate, first: int, row: int) -> str:
+    return locate(first + row)
 
 
 def _advance(store: Store, charged_mwh: float, charged_t: float, discharged_mwh: float) -> Store:
@@ -134,17 +140,17 @@ def _advance(store: Store, charged_mwh: float, charged_t: float, discharged_mwh:
     )
 
 
-def _check_capacity(store: Store, charged_mwh: float, snapshot: int) -> None:
+def _check_capacity(store: Store, charged_mwh: float, locate: Locate) -> None:
     """Reject a state that exceeds the unit's capacity."""
     if store.energy_mwh > store.capacity_mwh * (1 + ROUNDING):
         message = (
             f"holds {store.energy_mwh:g} MWh after charging {charged_mwh:g} MWh; allowed: up to "
             f"its capacity of {store.capacity_mwh:g} MWh; correct its schedule or its capacity_mwh"
         )
-        raise InputError([Problem(f"snapshot {snapshot}: store {store.store_id}", message)])
+        raise InputError([Problem(f"{locate(0)}: store {store.store_id}", message)])
 
 
-def _discharge_intensity(store: Store, p_mw: float, hours: float, snapshot: int) -> float:
+def _discharge_intensity(store: Store, p_mw: float, hours: float, locate: Locate) -> float:
     """Return the carbon intensity of a unit's discharge; reject discharging more than it holds."""
     if p_mw == 0.0:
         return 0.0
@@ -154,7 +160,7 @@ def _discharge_intensity(store: Store, p_mw: float, hours: float, snapshot: int)
             f"discharges {p_mw:g} MW, but its stored energy allows at most {max_mw:g} MW; correct "
             "its schedule or its initial energy"
         )
-        raise InputError([Problem(f"snapshot {snapshot}: store {store.store_id}", message)])
+        raise InputError([Problem(f"{locate(0)}: store {store.store_id}", message)])
     return store.t_per_mwh
 
 

@@ -11,7 +11,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.model.carbon import SourceShares, Trace
-from gridpact.energy.carbon.checks import TracingError, check_flow, check_intensity
+from gridpact.energy.carbon.checks import TracingError, check_flow, check_intensity, locate_snapshot
 from gridpact.energy.carbon.kernels import branch_mix, sweep_radial
 from gridpact.energy.carbon.layout import build_incidence, order_radial
 from gridpact.energy.carbon.meshed_kernels import (
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from gridpact.core.model.carbon import FloatArray, FlowNetwork, IntArray, SolvedFlow
+    from gridpact.energy.carbon.checks import Locate
 
 SOURCES_AT_ONCE = 256
 """Number of share columns computed per block, which bounds memory for many sources."""
@@ -92,22 +93,31 @@ class Tracer:
             network.source_bus if self._radial is None else self._radial.place[network.source_bus]
         )
 
-    def trace(self, flow: SolvedFlow, t_per_mwh: FloatArray) -> Trace:
-        """Trace a flow of this network; arguments and errors are those of the function `trace`."""
-        self._check_network(flow)
-        check_flow(flow)
-        return self.trace_valid_flow(flow, t_per_mwh)
+    def trace(
+        self, flow: SolvedFlow, t_per_mwh: FloatArray, locate: Locate = locate_snapshot
+    ) -> Trace:
+        """Trace a flow of this network; arguments and errors are those of the function `trace`.
 
-    def trace_valid_flow(self, flow: SolvedFlow, t_per_mwh: FloatArray) -> Trace:
+        `locate` returns the name of a row's snapshot in messages.
+        """
+        self._check_network(flow)
+        check_flow(flow, locate=locate)
+        return self.trace_valid_flow(flow, t_per_mwh, locate)
+
+    def trace_valid_flow(
+        self, flow: SolvedFlow, t_per_mwh: FloatArray, locate: Locate = locate_snapshot
+    ) -> Trace:
         """Trace a flow of this network that has passed `check_flow`."""
-        intensity = check_intensity(flow, t_per_mwh)
-        bus = self.bus_intensity(flow, intensity)
+        intensity = check_intensity(flow, t_per_mwh, locate)
+        bus = self.bus_intensity(flow, intensity, locate)
         branch = np.empty_like(flow.p_from_mw)
         ends = self.network.from_bus, self.network.to_bus
         branch_mix(bus, flow.p_from_mw, flow.p_to_mw, *ends, branch)
         return Trace(flow, intensity, bus, branch)
 
-    def bus_intensity(self, flow: SolvedFlow, t_per_mwh: FloatArray) -> FloatArray:
+    def bus_intensity(
+        self, flow: SolvedFlow, t_per_mwh: FloatArray, locate: Locate = locate_snapshot
+    ) -> FloatArray:
         """Compute only the bus intensities of a flow that has already been validated.
 
         Args:
@@ -150,7 +160,7 @@ class Tracer:
             result,
         )
         if snapshot >= 0:
-            raise self._unfed_loop_error(snapshot, bus)
+            raise self._unfed_loop_error(locate(snapshot), bus)
         return result
 
     def shares(self, flow: SolvedFlow, snapshot: int = 0) -> Iterator[SourceShares]:
@@ -176,7 +186,7 @@ class Tracer:
         )
         through, out_start, out_bus, out_mw, factors, pivots, unfed_bus = prepared
         if unfed_bus >= 0:
-            raise self._unfed_loop_error(snapshot, unfed_bus)
+            raise self._unfed_loop_error(locate_snapshot(snapshot), unfed_bus)
         for first in range(0, len(p_source), SOURCES_AT_ONCE):
             sources = np.arange(first, min(first + SOURCES_AT_ONCE, len(p_source)))
             start, bus, p_mw = share_columns(
@@ -208,9 +218,9 @@ class Tracer:
             )
             raise InputError([Problem("flow", message)])
 
-    def _unfed_loop_error(self, snapshot: int, bus: int) -> TracingError:
+    def _unfed_loop_error(self, where: str, bus: int) -> TracingError:
         return TracingError(
-            f"snapshot {snapshot}: power circulates through bus {self.network.bus_ids[bus]} in a "
+            f"{where}: power circulates through bus {self.network.bus_ids[bus]} in a "
             "loop that no source feeds, so it has no origin; correct the flows of its branches"
         )
 

@@ -6,7 +6,6 @@ import math
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowToTrace
 from gridpact.energy.carbon import check_flow
 from gridpact.energy.carbon.io.solved_flow_elements import (
@@ -92,12 +91,5 @@ def _decode(values: Mapping[str, Any], name: str) -> tuple[FlowToTrace, tuple[St
         )
     elements, powers = read_elements(findings, reader, TableReader.real)
     traceable = build_flow(elements, powers)
-    try:
-        check_flow(traceable.flow)
-    except InputError as error:
-        problems = [
-            Problem(f"{name}: {problem.where.partition(': ')[2]}", problem.message)
-            for problem in error.problems
-        ]
-        raise InputError(problems) from error
+    check_flow(traceable.flow, locate=lambda _: name)
     return traceable, elements.stores

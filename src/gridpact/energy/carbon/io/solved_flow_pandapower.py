@@ -95,17 +95,16 @@ def read_results(net: PandapowerNet, policy: MeterPolicy) -> SavedFlow | None:
     reader.source.raise_if_invalid()
     changes = list(dict.fromkeys(reader.changes))[:_CHANGES_SHOWN]
     try:
-        check_flow(flow)
+        check_flow(flow, locate=lambda _: net.reference)
     except InputError as error:
         # pandapower solves with the mean ZIP shares of a bus, but reports each load with its own.
         if not changes and reader.has_zip_loads and not net.values.get("OPF_converged"):
             return None
-        place = error.problems[0].where.partition(": ")[2]
         message = (
             "the results do not balance here. An element was moved, removed or switched, or it "
             "cannot be traced, as DC buses and branches with a negative resistance cannot"
         )
-        changes = changes or [Problem(f"{net.reference}: {place}", message)]
+        changes = changes or [Problem(error.problems[0].where, message)]
     if changes:
         raise InputError([*changes, Problem(net.reference, _QUESTION, "results_outdated")])
     left_out = ["gridpact's own power flow; the results that pandapower saved are traced instead"]
