@@ -44,13 +44,14 @@ def read_inputs(contracts: object, readings: object, options: FileOptions) -> In
         with _collect(problems):
             opened[name] = open_table(data)
     zone = choose_zone(options.spell("time_zone"), options.time_zone, *opened.values())
+    table = metered = None
     if "contracts" in opened:
         with _collect(problems):
             table = read_contracts(opened["contracts"], options.tariff, zone)
     if "readings" in opened:
         with _collect(problems):
             metered = read_metered(opened["readings"], zone)
-    if problems:
+    if table is None or metered is None:
         raise InputError(problems)
     option = options.spell("contract_minutes")
     metered, readings_per_contract = aggregate_readings(table, metered, options.length_s, option)

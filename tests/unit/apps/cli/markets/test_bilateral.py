@@ -153,7 +153,10 @@ def test_the_papers_rules_fine_nobody_without_credit(tmp_path: Path) -> None:
         (
             "contracts of June;;;;\n" + CONTRACTS.replace("price", "cost").replace(",", ";"),
             METERS,
-            "has no column 'price_micro_per_kwh' or 'price' or 'price_per_kwh'; add it to the header in line 2",
+            (
+                "has no column 'price_micro_per_kwh' or 'price' or 'price_per_kwh'; "
+                "add it to the header in line 2"
+            ),
         ),
         (
             CONTRACTS,
