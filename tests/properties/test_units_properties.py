@@ -14,7 +14,6 @@ from gridpact.core.units import (
     INT64_MAX,
     INT64_MIN,
     ceil_divide,
-    divide_exact,
     fits_int64,
     floor_divide,
     money_nano,
@@ -47,11 +46,6 @@ def test_floor_and_ceiling_enclose_the_quotient(numerator: int, denominator: int
     assert exact - floor < 1
     assert ceil - exact < 1
     assert ceil - floor == (exact.denominator != 1)
-
-
-@given(whole, positive)
-def test_exact_division_undoes_multiplication(quotient: int, denominator: int) -> None:
-    assert divide_exact(quotient * denominator, denominator) == quotient
 
 
 def faults(total: int, shares: list[int], parts: list[int]) -> set[str]:

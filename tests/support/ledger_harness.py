@@ -41,7 +41,6 @@ from gridpact.core.model import (
     TieRule,
     Verdict,
 )
-from gridpact.core.model.market import SEALED_PHASES
 from gridpact.core.model.microgrids import SteppedBid
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.app.application import (
@@ -143,7 +142,7 @@ UNIT = 10**9
 """One currency unit, in nano."""
 WAY = (Phase.CLOSED, Phase.CLEARED, Phase.DELIVERED, Phase.METERED, Phase.SETTLED, Phase.FINAL)
 """The phases after `open`."""
-SEALED_WAY = SEALED_PHASES[1:]
+SEALED_WAY = tuple(Phase)[1:]
 """The phases after `open` in a market with sealed orders."""
 
 verify_once = cache(verify_signature)

@@ -15,17 +15,17 @@ from tests.support.ledger_harness import (
     with_one_seat,
 )
 
-from gridpact.core.model import AccountMode, Phase, Role, SlotState, Verdict
+from gridpact.core.model import AccountMode, Clock, Phase, Role, SlotState, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app import genesis5
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import Validator
-from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.keys import CLOCK, slot_key
 from gridpact.ledger.rules.slots import all_have_reported
 from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, Timetable
 from gridpact.ledger.rules.terms_changes import SetTerms
-from gridpact.ledger.rules.timetable import find_next_phase, find_next_tariff, find_plan
-from gridpact.ledger.rules.transactions import Barrier, Kind, SetDayTariff
+from gridpact.ledger.rules.timetable import find_next_tariff, find_plan, list_day_phases, list_plans
+from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase, SetDayTariff
 from gridpact.node import SimulatedKeys
 from gridpact.node.client.submitter import Submitter
 
@@ -102,7 +102,12 @@ class TimedBench(Bench):
             slot = self.value(slot_key(MARKET, start_s), SlotState)
             return all_have_reported(self.view, MARKET, {start_s: slot})
 
-        return find_next_phase(self.view, self.market, self.now_s, has_readings)
+        phases = [
+            due
+            for plan in list_plans(self.view, self.market)
+            for due in list_day_phases(self.view, plan, self.now_s, has_readings)
+        ]
+        return min(phases, key=lambda due: (due.due_s, due.starts[0], due.phase), default=None)
 
     def run_until(self, time_s, sender=OPERATOR):
         """Send every phase at the moment it is due, up to `time_s`; return the phases sent."""
@@ -111,7 +116,11 @@ class TimedBench(Bench):
             if due.due_s > self.now_s:
                 self.now_s = due.due_s
                 continue
-            self.accept(self.write(sender, Kind.PHASE, due.build_body(self.view)))
+            clock = self.view.get(CLOCK, Clock)
+            number = 1 if clock is None else clock.phase + 1
+            slots = len(due.starts)
+            body = MovePhase(due.market, number, due.phase, due.starts[0], slots, max(0, due.due_s))
+            self.accept(self.write(sender, Kind.PHASE, body))
             sent.append(due)
         self.now_s = time_s
         return sent

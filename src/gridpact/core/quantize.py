@@ -88,19 +88,6 @@ def stack_rows(rows: Sequence[Sequence[int]]) -> IntArray:
     return np.frombuffer(b"".join(starmap(pack, rows)), np.int64).reshape(len(rows), len(rows[0]))
 
 
-def wh_from_kwh(energy_kwh: FloatArray) -> IntArray:
-    """Convert kWh to integer Wh in the range 0..2^31-1.
-
-    Raises:
-        QuantizeError: NaN, infinite, negative or too large.
-
-    >>> wh_from_kwh(np.array([0.8512, 2.0])).tolist()
-    [851, 2000]
-    """
-    scaled = np.asarray(energy_kwh, dtype=np.float64) * WH_PER_KWH
-    return round_half_even(scaled, name="energy_wh", low=0, high=QUANTITY_MAX)
-
-
 def wh_from_mean_kw(power_kw: FloatArray, interval_s: int) -> IntArray:
     """Convert an interval's mean power in kW to integer Wh in the range 0..2^31-1.
 

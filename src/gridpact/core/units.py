@@ -75,18 +75,6 @@ def money_nano(price_micro_per_kwh: int, energy_wh: int) -> int:
     return price_micro_per_kwh * energy_wh
 
 
-def divide_exact(numerator: int, denominator: int) -> int:
-    """Divide two numbers that must leave no remainder.
-
-    Raises:
-        InvariantError: there is a remainder, or the denominator is zero.
-    """
-    invariant(denominator != 0, f"division of {numerator} by zero")
-    quotient, remainder = divmod(numerator, denominator)
-    invariant(remainder == 0, f"{numerator} is not a multiple of {denominator}")
-    return quotient
-
-
 def floor_divide(numerator: int, denominator: int) -> int:
     """Divide and round towards minus infinity; `denominator` > 0."""
     if denominator <= 0:  # `invariant` would format its message in every call

@@ -24,7 +24,6 @@ MEMBERS = 250
 SLOTS = 8
 ORDERS_PER_SLOT = 200
 """Order limit per member and open slot, which allows 400,000 orders in total."""
-ORDERS_MAX = MEMBERS * SLOTS * ORDERS_PER_SLOT
 
 
 @dataclass(frozen=True, slots=True)

@@ -93,7 +93,6 @@ class OverdueWork(NamedTuple):
 
 Step = Request | Wake | Job | OverdueWork
 Duty = Callable[[Context], Iterable[Step]]
-Agent = Duty
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -16,7 +16,6 @@ from gridpact.core.quantize import (
     divide_half_even,
     ppm_from_relative,
     round_half_even,
-    wh_from_kwh,
     wh_from_mean_kw,
     whole_from_decimal,
 )
@@ -31,7 +30,7 @@ def test_halves_go_to_the_even_neighbour() -> None:
 
 
 def test_units_are_scaled() -> None:
-    assert wh_from_kwh(np.array([0.0, 0.0009, 1.25])).tolist() == [0, 1, 1250]
+    assert wh_from_mean_kw(np.array([0.0, 0.0009, 1.25]), 3600).tolist() == [0, 1, 1250]
     assert wh_from_mean_kw(np.array([4.0, 0.001]), 900).tolist() == [1000, 0]
     assert ppm_from_relative(np.array([1.0, -0.216653])).tolist() == [1_000_000, -216_653]
 
@@ -39,7 +38,7 @@ def test_units_are_scaled() -> None:
 @pytest.mark.parametrize("bad", [np.nan, np.inf, -np.inf, -0.001, 2147483.648, 1e300])
 def test_unconvertible_floats_are_rejected(bad: float) -> None:
     with pytest.raises(QuantizeError) as caught:
-        wh_from_kwh(np.array([[1.0, 2.0], [3.0, bad]]))
+        wh_from_mean_kw(np.array([[1.0, 2.0], [3.0, bad]]), 3600)
     error = caught.value
     assert (error.name, error.index, error.low, error.high) == ("energy_wh", 3, 0, QUANTITY_MAX)
     assert f"energy_wh[3] is {bad * 1000!r}" in str(error)
@@ -47,7 +46,7 @@ def test_unconvertible_floats_are_rejected(bad: float) -> None:
 
 
 def test_range_ends_are_allowed() -> None:
-    assert wh_from_kwh(np.array([2147483.647])).tolist() == [QUANTITY_MAX]
+    assert wh_from_mean_kw(np.array([2147483.647]), 3600).tolist() == [QUANTITY_MAX]
     assert ppm_from_relative(np.array([-2147.483648])).tolist() == [-(2**31)]
 
 
@@ -71,4 +70,4 @@ def test_text_is_rounded_once(value: Decimal, factor: tuple[int, int]) -> None:
 
 def test_decimal_text_is_not_converted_through_a_float() -> None:
     assert whole_from_decimal(Decimal("0.5015"), 1000, 1) == 502
-    assert wh_from_kwh(np.array([0.5015])).tolist() == [501]
+    assert wh_from_mean_kw(np.array([0.5015]), 3600).tolist() == [501]

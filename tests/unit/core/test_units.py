@@ -13,7 +13,6 @@ from gridpact.core.units import (
     QUANTITY_MAX,
     WH_PER_KWH,
     ceil_divide,
-    divide_exact,
     fits_int64,
     floor_divide,
     money_nano,
@@ -82,17 +81,6 @@ def test_floor_and_ceiling_division_need_a_positive_denominator(denominator: int
     for divide in (floor_divide, ceil_divide):
         with pytest.raises(InvariantError, match=f"by {denominator}"):
             divide(1, denominator)
-
-
-def test_an_exact_division_has_no_remainder() -> None:
-    assert divide_exact(12, 4) == 3
-    assert divide_exact(-12, 4) == divide_exact(12, -4) == -3
-    assert divide_exact(0, 7) == 0
-    for numerator, denominator in ((13, 4), (-13, 4), (1, 2**80)):
-        with pytest.raises(InvariantError, match="is not a multiple"):
-            divide_exact(numerator, denominator)
-    with pytest.raises(InvariantError, match="by zero"):
-        divide_exact(0, 0)
 
 
 @pytest.mark.parametrize(

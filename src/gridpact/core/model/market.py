@@ -64,8 +64,6 @@ class Phase(IntEnum):
 
 OPEN_PHASES = tuple(phase for phase in Phase if phase is not Phase.REVEALED)
 """Phase sequence of a slot in a market without sealed orders; it omits `REVEALED`."""
-SEALED_PHASES = tuple(Phase)
-"""Phase sequence of a slot in a sealed-bid market; it includes `REVEALED`."""
 
 
 class Side(IntEnum):

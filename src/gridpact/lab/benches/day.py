@@ -27,7 +27,6 @@ HOUSEHOLDS = 40
 FIRST_DAY = date(2016, 1, 2)
 MIDSUMMER = date(2016, 7, 1)
 """The profiles cover 2016, and their first day serves as history."""
-DAYS_MAX = 365
 
 Figures = dict[str, float | int]
 

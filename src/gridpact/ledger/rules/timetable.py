@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, Wire
-from gridpact.core.model import OPEN_PHASES, Clock, Phase, SlotCarbon
+from gridpact.core.model import OPEN_PHASES, Phase, SlotCarbon
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.grid_limits import awaits_grid_check
-from gridpact.ledger.rules.keys import CLOCK, slot_carbon_key
+from gridpact.ledger.rules.keys import slot_carbon_key
 from gridpact.ledger.rules.terms import (
     ReadingSource,
     StateReader,
@@ -23,7 +23,6 @@ from gridpact.ledger.rules.terms import (
     Timetable,
     terms_key,
 )
-from gridpact.ledger.rules.transactions import MovePhase
 
 CARBON_WAIT_S = SECONDS_PER_DAY
 """Time for which a day without its carbon allocation is kept from becoming final."""
@@ -188,13 +187,6 @@ class DuePhase:
     starts: range
     due_s: int
 
-    def build_body(self, state: StateReader) -> MovePhase:
-        """Return the transaction body, numbered as the next phase of the ledger."""
-        clock = state.get(CLOCK, Clock)
-        number = 1 if clock is None else clock.phase + 1
-        first_s, slots = self.starts[0], len(self.starts)
-        return MovePhase(self.market, number, self.phase, first_s, slots, max(0, self.due_s))
-
 
 def list_plans(state: StateReader, market: Market) -> list[DayPlan]:
     """Return a market's unfinished days in chronological order; empty without a timetable."""
@@ -254,10 +246,10 @@ def compute_phase_due_s(state: StateReader, plan: DayPlan, phase: Phase, start_s
     return max(due_s, plan.day.get_moved_s(Phase.SETTLED)) + CARBON_WAIT_S
 
 
-def list_next_phases(
-    state: StateReader, market: Market, now_s: int, has_readings: Callable[[int], bool]
-) -> list[DuePhase]:
-    """Return every phase that can come next, earliest first; those with `due_s <= now_s` are due.
+def list_day_phases(
+    state: StateReader, plan: DayPlan, now_s: int, has_readings: Callable[[int], bool]
+) -> Iterator[DuePhase]:
+    """Yield the phases that can come next on one day; those with `due_s <= now_s` are due.
 
     A due phase covers all slots of its day that are due, so a day of backlog takes one transaction
     per phase. Slots that still wait for readings are not listed.
@@ -265,25 +257,6 @@ def list_next_phases(
     Args:
         has_readings: returns whether every meter has reported for the slot with a given start.
     """
-    phases = [
-        due
-        for plan in list_plans(state, market)
-        for due in list_day_phases(state, plan, now_s, has_readings)
-    ]
-    return sorted(phases, key=lambda due: (due.due_s, due.starts[0], due.phase))
-
-
-def find_next_phase(
-    state: StateReader, market: Market, now_s: int, has_readings: Callable[[int], bool]
-) -> DuePhase | None:
-    """Return the first of `list_next_phases`, or None."""
-    return next(iter(list_next_phases(state, market, now_s, has_readings)), None)
-
-
-def list_day_phases(
-    state: StateReader, plan: DayPlan, now_s: int, has_readings: Callable[[int], bool]
-) -> Iterator[DuePhase]:
-    """Yield the phases that can come next on one day; see `list_next_phases`."""
     reached = plan.day.reached
     for phase, ready, done in zip(OPEN_PHASES, (plan.day.slots, *reached), reached, strict=False):
         if done >= ready:

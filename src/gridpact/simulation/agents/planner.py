@@ -114,8 +114,6 @@ class HomePlanner(HomeControls):
         limits: LimitSchedule | None = None,
     ) -> None:
         super().__init__(PlannedHome(home, row_of(slots), solver, limits))
-        others = home.flexible, home.deferrable, home.vehicles, home.heat_pump
-        self.has_only_battery = not any(others) and self._planned.limiter is None
 
     def plan(
         self,

@@ -108,11 +108,6 @@ class MemberMoney:
     outside_nano: int
     """Total of the bill under the feed-in and retail tariffs alone."""
 
-    @property
-    def gained_nano(self) -> int:
-        """The member's gain from the market."""
-        return self.total_nano - self.outside_nano
-
 
 @dataclass(frozen=True, slots=True)
 class MemberDay:

@@ -28,7 +28,6 @@ from tests.support.ledger_harness import (
 
 from gridpact.core.codec import encode
 from gridpact.core.model import OPEN_PHASES, Clock, Phase, Role, SlotState, Verdict
-from gridpact.core.model.market import SEALED_PHASES
 from gridpact.core.units import INT64_MAX
 from gridpact.ledger.rules.genesis import DEFAULT_LIMITS, FallbackRule
 from gridpact.ledger.rules.interfaces import latest_closed_s
@@ -125,13 +124,13 @@ def test_no_step_is_skipped_repeated_or_taken_back(bench: Bench, here: Phase | N
         bench.move(after)
 
 
-@pytest.mark.parametrize("here", SEALED_PHASES)
+@pytest.mark.parametrize("here", list(Phase))
 def test_sealed_orders_add_one_phase(here: Phase) -> None:
     keys = SimulatedKeys(7)
     bench = Bench(genesis_with(keys, sealed_deposit_nano=1), keys)
     bench.open()
     bench.walk(here)
-    after = dict(pairwise(SEALED_PHASES)).get(here)
+    after = dict(pairwise(Phase)).get(here)
     for phase in Phase:
         if phase != after and (here, phase) not in ALSO_RIGHT:
             bench.refuse(bench.phase(phase), Verdict.PHASE_STEP_WRONG)

@@ -46,7 +46,7 @@ def test_a_slot_is_traded_as_it_begins_and_settled_as_it_ends(tmp_path: Path) ->
         assert len(home.slots) == 12
         assert home.orders[-1].start_s == now.slots[-1].start_s
         assert sum(slot.sold_wh for slot in home.slots) > 0
-        assert home.money.gained_nano > 0
+        assert home.money.total_nano > home.money.outside_nano
 
     live(tmp_path / "live", scenario_in(tmp_path), watch)
 

@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     Redaction = Callable[[Sequence[str], Sequence[Wire | None]], list[Wire | None]]
 
 AT_ONCE = 500
-Key = Annotated[str, msgspec.Meta(max_length=200)]
 PUBLIC = {name for name, leaf in LEAVES.items() if leaf.privacy is Privacy.PUBLIC}
 
 

@@ -54,8 +54,6 @@ class Layout:
     """Columns whose cells state a row's direction, register or unit."""
     meter: str
     """The column that names each row's meter, or ""."""
-    has_one_meter: bool
-    """Whether a metering point is stated, and is the same in all rows."""
     qualities: Sequence[str]
     unused: Mapping[str, str]
     """The reason why each other column is not used."""
@@ -139,7 +137,6 @@ def find_layout(table: Table, axis: TimeAxis, options: ReadOptions) -> Layout:
         values=values,
         selectors=selectors,
         meter=meter,
-        has_one_meter=bool(meter) and len(cells.get(meter, ())) == 1,
         qualities=qualities,
         unused=unused,
         decimal=_choose_decimal_mark([cells[name] for name in values], settings),
