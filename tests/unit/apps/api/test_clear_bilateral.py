@@ -227,3 +227,25 @@ def test_a_contract_cannot_be_repeated_or_curtailed_beyond_its_energy():
     contracts = pl.read_csv(CONTRACTS)
     assert reject(pl.concat([contracts, contracts[:1]])) == ["contracts.number"]
     assert reject(contracts.with_columns(curtailed_kwh=1000)) == ["contracts.curtailed_kwh"]
+
+
+def test_the_column_end_gives_the_length_of_contracts():
+    times = pd.date_range("2025-06-01 11:00", periods=8, freq="15min", tz="Pacific/Auckland")
+    rows = [row for time in times for row in [("a", time, 0, 0.5), ("b", time, 2, 0)]]
+    readings = pd.DataFrame(rows, columns=["meter", "start", "import_kwh", "export_kwh"])
+    terms = {"seller": "a", "buyer": "b", "energy_kwh": 2, "price": 0.55}
+    contracts = pd.DataFrame({"start": times[::4], **terms})
+
+    def add_ends(*minutes):
+        return contracts.assign(end=times[::4] + pd.to_timedelta(minutes, "min"))
+
+    for minutes, delivered_kwh in (15, 0.5), (60, 2):
+        tables = settle(add_ends(minutes, minutes), readings)
+        assert tables["contracts"]["delivered_kwh"].to_list() == [delivered_kwh] * 2
+        stated = settle(contracts, readings, contract_minutes=minutes)
+        assert_frame_equal(tables["members"], stated["members"])
+    for wrong in contracts, add_ends(15, 30), add_ends(0, 0), add_ends(120, 120), add_ends(5, 5):
+        with pytest.raises(InputError):
+            settle(wrong, readings)
+    with pytest.raises(InputError):
+        settle(add_ends(15, 15), readings, contract_minutes=60)

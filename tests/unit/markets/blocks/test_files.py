@@ -81,7 +81,9 @@ def test_slots_may_be_times(tmp_path: Path) -> None:
         ("a,1,bid,1,0.2,yes,,a\n", "is its own parent: a -> a"),
         ("a,1,bid,1,0.2,yes,,b\nb,1,bid,1,0.2,yes,,a\n", "a -> b -> a"),
         ("a,1,bid,1,0.2,,,\nb,9999,bid,1,0.2,,,\n", "spans 9999 slots"),
-        ("a,2024-06-01 11:00,bid,1 1,0.2,,,\n", "has only one start time"),
+        ("a,2024-06-01 11:00,bid,1 1,0.2,,,\n", "slot length"),
+        ("a,2024-06-01 11:00,bid,1 1,0.2,,,\nb,2024-06-01 15:00,bid,1,0.2,,,\n", "slot length"),
+        ("a,2024-06-01 11:00,bid,1 1,0.2,,,\nb,2024-06-01 12:00,bid,1 1,0.2,,,\n", "slot length"),
         (
             "".join(f"a{n},1,bid,1,0.2,yes,4000,\n" for n in range(25)),
             "have 100025 possible starts",

@@ -49,7 +49,9 @@ def clear_bilateral(
     contract_minutes: Annotated[
         int | None,
         typer.Option(
-            min=1, max=60, help="Length of each contract. Default: inferred from the start times."
+            min=1,
+            max=60,
+            help="Length of each contract. Default: from the column end, or that of a reading.",
         ),
     ] = None,
     time_zone: Annotated[
@@ -89,7 +91,6 @@ def clear_bilateral(
     )
     inputs = read_inputs(file, readings, options)
     settlement = settle(inputs, options.tariff, options.rules)
-    readings_per_contract = inputs.readings_per_contract
     if output is not None:
         write_table(output, tabulate_contracts(settlement, inputs.table))
     if as_json:
@@ -97,17 +98,12 @@ def clear_bilateral(
             {
                 "file": str(file),
                 "contracts": len(settlement.contracts),
-                "readings_per_contract": readings_per_contract,
+                "readings_per_contract": inputs.readings_per_contract,
                 "members": sum_by_member(settlement),
             }
         )
         return
     _print_members(settlement)
-    if readings_per_contract > 1:
-        message = (
-            f"each contract lasts as long as {readings_per_contract} readings, which were added up"
-        )
-        typer.echo(f"{message}; set another length with --contract-minutes")
     if output is not None:
         typer.echo(f"contracts written to {output}")
 

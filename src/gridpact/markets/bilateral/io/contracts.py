@@ -10,7 +10,7 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import SlotTariff
-from gridpact.core.units import QUANTITY_MAX, WH_PER_KWH
+from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_MINUTE, WH_PER_KWH
 from gridpact.energy.tables.column_values import read_ids, read_instants, read_integers
 from gridpact.energy.tables.columns import Columns
 from gridpact.energy.tables.header import normalise_name
@@ -18,6 +18,9 @@ from gridpact.markets.bilateral.rules import price_band
 from gridpact.markets.order_book.io import ENERGY, PRICE
 
 START, SELLER, BUYER = NAMES = ("start", "seller", "buyer")
+END = "end"
+LONGEST_S = 3600
+"""Maximum contract length; a contract of several hours has one row per hour."""
 CURTAILED = {"curtailed_wh": 1, "curtailed_kwh": WH_PER_KWH}
 NUMBER = "number"
 SERIALS = (NUMBER, "seller_order", "buyer_order")
@@ -45,6 +48,8 @@ class ContractTable:
     labels: pl.DataFrame
     """Start, seller, buyer and number of each row, in the table's own types and spelling."""
     source: Columns
+    length_s: int | None
+    """Length of every contract; None if the table has no column `end`."""
 
     def show_start(self, contract: FileContract) -> str:
         """Return a contract's start as the table has it."""
@@ -59,10 +64,10 @@ def open_contracts(data: object) -> Columns:
     """Open a file or frame of contracts, and select its columns. `slot` can stand for `start`."""
     table = Columns(data, "contracts", NAMES)
     header = set(map(normalise_name, table.header))
-    serials = {name: [name] for name in SERIALS if name in header}
+    optional = {name: [name] for name in (END, *SERIALS) if name in header}
     required = {START: (START, "slot"), SELLER: [SELLER], BUYER: [BUYER]}
     quantities = {"energy": ENERGY, "price": PRICE}
-    return table.select({**required, **quantities}, {"curtailed": CURTAILED, **serials})
+    return table.select({**required, **quantities}, {"curtailed": CURTAILED, **optional})
 
 
 def read_contracts(table: Columns, tariff: SlotTariff, zone: tzinfo) -> ContractTable:
@@ -106,11 +111,30 @@ def read_contracts(table: Columns, tariff: SlotTariff, zone: tzinfo) -> Contract
     )
     _report_duplicates(table, terms.with_columns(table[key] for key in SERIALS if key in table))
     table.check()
+    length_s = _read_length_s(table, terms[START], zone) if END in table else None
     rows = terms.with_row_index().sort(START, maintain_order=True)
     contracts = list(map(FileContract, *(column.to_list() for column in rows)))
     numbers = table[NUMBER] if NUMBER in table else pl.lit("")
     labels = pl.DataFrame([table[START], sellers, buyers]).with_columns(number=numbers)
-    return ContractTable(contracts, labels, table)
+    return ContractTable(contracts, labels, table, length_s)
+
+
+def _read_length_s(table: Columns, starts_s: pl.Series, zone: tzinfo) -> int:
+    """Return the time from start to end, which all contracts must share."""
+    lengths_s = read_instants(table, END, zone) - starts_s.to_numpy()
+    table.check()
+    length_s = int(lengths_s[0])
+
+    def describe(row: int) -> str:
+        return (
+            f"{table.show(END, row)} gives a length of {lengths_s[row] / SECONDS_PER_MINUTE:g} "
+            "minutes; give all contracts the same length, at most an hour, with a row per interval"
+        )
+
+    is_allowed = (lengths_s > 0) & (lengths_s <= LONGEST_S)
+    table.report(END, lengths_s != length_s if is_allowed.all() else ~is_allowed, describe)
+    table.check()
+    return length_s
 
 
 def _report_duplicates(table: Columns, terms: pl.DataFrame) -> None:

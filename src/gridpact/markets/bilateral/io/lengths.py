@@ -1,6 +1,6 @@
-"""Inference of the contract length in a file, and aggregation of readings to that length.
+"""The length of the contracts in a table, and aggregation of readings to that length.
 
-Neither file states its interval length, so it is derived from the gaps between start times.
+Readings do not state their length, so it is derived from the gaps between their start times.
 """
 
 from __future__ import annotations
@@ -13,14 +13,12 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import SECONDS_PER_MINUTE
+from gridpact.markets.bilateral.io.contracts import END, LONGEST_S
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.markets.bilateral.io.contracts import ContractTable
     from gridpact.markets.sharing.io.energies import Energies
-
-LONGEST_S = 3600
-"""Maximum contract length; a contract of several hours has one row per hour."""
 
 
 def aggregate_readings(
@@ -31,7 +29,7 @@ def aggregate_readings(
     Args:
         table: the contracts; not empty.
         metered: the members' readings.
-        length_s: length of each contract, or None to infer it from the starts.
+        length_s: length of each contract, or None to take it from the table.
         option: name of the argument or flag that gives this length.
 
     Returns:
@@ -41,6 +39,13 @@ def aggregate_readings(
     Raises:
         InputError: the lengths are incompatible, or the contract length is ambiguous.
     """
+    origin = option
+    if table.length_s is not None:
+        origin = f"column {END}"
+        if length_s not in {None, table.length_s}:
+            message = f"differs from the {_minutes(table.length_s)} minutes of {origin}; omit it"
+            raise InputError([Problem(option, message)])
+        length_s = table.length_s
     if len(metered.starts_s) < 2:
         return metered, 1  # a single reading does not reveal its interval length
     reading_s = _step_s(metered.starts_s)
@@ -48,38 +53,38 @@ def aggregate_readings(
     remedy = "correct the start time, or provide readings that are no longer than the contracts"
     _check_starts(table, int(metered.starts_s[0]), reading_s, reading, remedy)
     if length_s is None:
-        length_s = _length_s(table, reading_s, option)
-    elif length_s % reading_s:
+        _reject_ambiguous_length(table, reading_s, option)
+        return metered, 1
+    if length_s % reading_s:
         message = (
-            f"{_minutes(length_s)} is not a multiple of {reading} in {metered.file}; correct it"
+            f"{_minutes(length_s)} is not a multiple of {reading} in {metered.file}; correct it, "
+            "or provide consecutive readings that are no longer than the contracts"
         )
-        raise InputError([Problem(option, message)])
-    else:
-        contract = f"a contract of {_minutes(length_s)} minutes"
-        remedy = f"correct the start time or the value of {option}"
-        _check_starts(table, table.contracts[0].start_s, length_s, contract, remedy)
+        raise InputError([Problem(origin, message)])
+    contract = f"a contract of {_minutes(length_s)} minutes"
+    remedy = f"correct the start time or the value of {origin}"
+    _check_starts(table, table.contracts[0].start_s, length_s, contract, remedy)
     readings = length_s // reading_s
     if readings == 1:
         return metered, 1
     return _sums(metered, table.contracts[0].start_s, length_s, readings), readings
 
 
-def _length_s(table: ContractTable, reading_s: int, option: str) -> int:
-    """Infer the contract length from two consecutive contracts, or from the reading length.
+def _reject_ambiguous_length(table: ContractTable, reading_s: int, option: str) -> None:
+    """Raise an `InputError` unless the starts show that a contract spans only one reading.
 
-    Raises:
-        InputError: a contract could span either one reading or several.
+    They never prove a longer one: a market of quarter hours may trade only at 11:00 and 12:00.
     """
     starts_s = np.unique(
         np.array([contract.start_s for contract in table.contracts], dtype=np.int64)
     )
     length_s = _step_s(starts_s)
-    if length_s in (reading_s, *np.diff(starts_s).tolist()):
-        return length_s
+    if length_s == reading_s:
+        return
     message = (
         f"the contract length is ambiguous: it could be {_minutes(reading_s)} minutes, like the "
-        f"readings, or {_minutes(length_s)} minutes; add {option} {_minutes(length_s)}, or the "
-        "actual length"
+        f"readings, or {_minutes(length_s)} minutes; state it with {option}, or in a "
+        f"column {END}"
     )
     raise InputError([Problem(table.locate(table.contracts[0]), message)])
 

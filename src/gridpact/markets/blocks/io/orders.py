@@ -12,7 +12,7 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.model import Side
-from gridpact.core.units import QUANTITY_MAX, money_nano
+from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_HOUR, money_nano
 from gridpact.energy.tables.column_values import read_ids, read_instants, read_integers
 from gridpact.energy.tables.columns import Columns
 from gridpact.energy.tables.row_tables import explain_number, parse_scaled
@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
 
 NAMES = ("order_id", "slot", "side")
+_QUARTER_HOUR_S = 900
 WHOLE, LATER, PARENT = OF_BLOCKS = ("whole", "later_slots", "parent")
 ANSWERS = {"yes": True, "no": False, "": False}
 SLOTS_MAX = 4096
@@ -172,17 +173,31 @@ def _check_links(orders: Sequence[FileOrder]) -> Iterator[tuple[int, str]]:
             yield row, f"is its own parent: {cycle}; remove one of these links"
 
 
+def _shows_slot_length(orders: Sequence[FileOrder], step_s: int) -> bool:
+    """Return whether the common step of the start times places all later slots of the orders.
+
+    Starts at 08:00 and 12:00 do not mean slots of four hours. Above a quarter hour, the file must
+    therefore name every slot that an order reaches.
+    """
+    longer = [order for order in orders if order.slots > 1]
+    if not longer or 0 < step_s <= _QUARTER_HOUR_S:
+        return True
+    starts_s = {order.slot for order in orders}
+    reached_s = (order.slot + later * step_s for order in longer for later in range(order.slots))
+    return 0 < step_s <= SECONDS_PER_HOUR and starts_s.issuperset(reached_s)
+
+
 def _day(orders: Sequence[FileOrder], file: str, *, in_time: bool) -> FileDay:
     """Arrange orders into the consecutive slots of one day, including empty slots."""
     first = min(order.slot for order in orders)
     step = gcd(*(order.slot - first for order in orders)) if in_time else 1
     faults = []
-    if not step:
-        if any(order.slots > 1 for order in orders):
-            faults.append(
-                "has only one start time, so the slot length is unknown; use a slot number instead"
-            )
-        step = 1
+    if in_time and not _shows_slot_length(orders, step):
+        faults.append(
+            "has orders of several slots, and its start times leave the slot length open; "
+            "use slot numbers instead"
+        )
+    step = step or 1
     count = max((order.slot - first) // step + order.slots for order in orders)
     placements = sum(order.later_slots + 1 for order in orders if order.whole)
     if count > SLOTS_MAX:

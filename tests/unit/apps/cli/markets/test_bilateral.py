@@ -196,11 +196,10 @@ def test_quarter_hours_are_added_up_to_the_hour_of_a_contract(tmp_path: Path) ->
     assert done.json["readings_per_contract"] == 4
 
 
-def test_contracts_that_follow_each_other_say_how_long_they_are(tmp_path: Path) -> None:
+def test_starts_prove_only_that_contracts_are_as_short_as_readings(tmp_path: Path) -> None:
     contracts = FOUR_KWH + FOUR_KWH.splitlines()[1].replace("12:00", "13:00")
     meters = HEADER + quarters(1, 1, 1, 1) + quarters(0, 0, 0, 4, hour=13)
-    done = settle_files(tmp_path, "--json", contracts=contracts, meters=meters)
-    assert totals(done) == {name: 2 * amount for name, amount in KEPT.items()}
+    assert settle_files(tmp_path, contracts=contracts, meters=meters).code == 2
     contracts = contracts.replace("13:00", "12:15")
     done = settle_files(tmp_path, "--json", contracts=contracts, meters=HEADER + quarters(4, 4))
     assert totals(done) == {name: 2 * amount for name, amount in KEPT.items()}
