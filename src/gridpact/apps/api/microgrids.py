@@ -68,7 +68,7 @@ def clear_microgrids(
     check_types(
         terms=(terms, MicrogridTerms), bids=(bids, Iterable), weights=(weights, Iterable | None)
     )
-    if read_labels("weights", weights) is not None and not _has_default_index(weights):
+    if read_labels("weights", weights) is not None:
         message = "has labels, but bids have none; pass a list in the order of the bids"
         raise InputError([Problem("weights", message)])
     bids = list_items("bids", bids)
@@ -139,16 +139,9 @@ def _order_weights(weights: Any, ids: Sequence[str]) -> Any:
     if sorted(labels) == sorted(ids):
         by_id = dict(zip(labels, labelled.values(), strict=True))
         return [by_id[name] for name in ids]
-    if _has_default_index(weights):
-        return weights
     faults = [f"{label!r} is no microgrid" for label in labels if label not in ids]
     faults += [
         f"{name!r} has {labels.count(name)} weights" for name in ids if labels.count(name) != 1
     ]
-    message = f"{', '.join(faults[:3])}; give one weight for each of: {shown(', '.join(ids))}"
-    raise InputError([Problem("weights", message)])
-
-
-def _has_default_index(weights: Any) -> bool:
-    """Return whether a pandas series is merely numbered from 0, like a list."""
-    return not isinstance(weights, Mapping) and list(weights.index) == list(range(len(weights)))
+    remedy = f"give one weight for each of: {shown(', '.join(ids))}, or a list in this order"
+    raise InputError([Problem("weights", f"{', '.join(faults[:3])}; {remedy}")])

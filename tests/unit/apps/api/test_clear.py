@@ -288,7 +288,7 @@ def build_hour(**powers_kw: tuple[float, float]) -> dict[str, Any]:
 
 @pytest.mark.parametrize(
     "weights",
-    [{"farm": 1, "Mill": 3}, pd.Series({"farm": 1.0, "mill": 3.0}), pd.Series([3, 1]), [3, 1]],
+    [{"farm": 1, "Mill": 3}, pd.Series({"farm": 1.0, "mill": 3.0}), [3, 1]],
 )
 def test_weights_are_matched_by_label(weights: Any) -> None:
     members = clear("microgrid", build_hour(Mill=(100, 0), farm=(0, 100)), weights=weights)[
@@ -303,12 +303,22 @@ def test_weights_are_matched_by_label(weights: Any) -> None:
         {"mill": 1},
         {"mill": 1, "farm": 1, "barn": 1},
         {"mill": 1, "Mill": 2, "farm": 1},
+        pd.Series([1, 2]),
         pd.Series([1, 2], index=[1, 2]),
         pd.Series([1, 2, 3], index=["mill", "farm", "mill"]),
     ],
 )
 def test_weights_need_each_id_once(weights: Any) -> None:
     hour = build_hour(mill=(100, 0), farm=(0, 100))
+    assert list_problems("microgrid", hour, weights=weights) == ["weights"]
+
+
+def test_a_default_index_counts_as_labels() -> None:
+    weights = pd.Series([3, 1])
+    hour = build_hour(**{"1": (100, 0), "0": (0, 100)})
+    gains = dict(clear("microgrid", hour, weights=weights)["members"]["participant", "gain"].rows())
+    assert {int(name): gain for name, gain in gains.items()} == pytest.approx({0: 15, 1: 5})
+    hour = build_hour(**{"1": (100, 0), "2": (0, 100)})
     assert list_problems("microgrid", hour, weights=weights) == ["weights"]
 
 
