@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import warnings
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import cached_property
 from numbers import Number
@@ -189,7 +189,7 @@ def load_series(
     over_time = None if imports is None else read_intensity_series(imports)
     for remark in over_time.remarks if over_time else ():
         warnings.warn(str(remark), stacklevel=3)
-    labels = getattr(t_per_mwh, "keys", tuple)()
+    labels: Collection[object] = getattr(t_per_mwh, "keys", tuple)()
     if len(labels) and all(isinstance(label, str) for label in labels):
         t_per_mwh = dict(cast("Mapping[str, Factor]", t_per_mwh))  # A pandas series is no Mapping.
     named = t_per_mwh if isinstance(t_per_mwh, Mapping) else {}

@@ -170,7 +170,8 @@ def read_instants(table: Columns, key: str, zone: tzinfo) -> IntArray:
             times[times == mark] = instants[0]
         faults[mark] = _explain_clock_change(instants, zone)
     table.report(key, times < 0, lambda row: f"{table.show(key, row)} {faults[times[row]]}")
-    return np.maximum(times, 0)
+    instants_s: IntArray = np.maximum(times, 0)
+    return instants_s
 
 
 def _explain_clock_change(instants: list[int], zone: tzinfo) -> str:

@@ -7,7 +7,7 @@ from the time series of import intensity.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -59,6 +59,8 @@ class Intensities:
     imports: IntensitySeries | None = None
     """Time series for all imports; it overrides `factors["import"]` but not a source's factor."""
     names: ArgumentNames = COMMAND_NAMES
+    unit_names: Mapping[str, str] = field(default_factory=dict)
+    """The network's own name of each unit by id, for messages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +133,7 @@ def _fill_batch(
             low[:, column], high[:, column] = factors[chosen]
     known = [*KIND_NAMES, *(name for name in network.source_ids if name not in store_ids)]
     problems = [
-        Problem(names.factor(name), _explain_unused_factor(name, known, store_ids))
+        Problem(names.factor(name), _explain_unused_factor(name, known, store_ids, intensities))
         for name in factors
         if name not in used and name not in KIND_NAMES
     ]
@@ -147,10 +149,15 @@ def _fill_batch(
     return replace(part, low_t_per_mwh=low, high_t_per_mwh=high)
 
 
-def _explain_unused_factor(name: str, known: list[str], store_ids: set[str]) -> str:
+def _explain_unused_factor(
+    name: str, known: list[str], store_ids: set[str], intensities: Intensities
+) -> str:
     if name in store_ids:
         return "names a store, which has an intensity of its own; leave it out"
-    return f"names no source here{closest(name, known)}; leave it out"
+    if ids := [source for source in known if intensities.unit_names.get(source) == name]:
+        return f"is the name of {', '.join(ids)}; give the factor under the source's id"
+    hint = closest(name, known)
+    return f"names no source here{hint}; use one of: {shown(', '.join(known))}"
 
 
 def parse_factor(text: str) -> tuple[str, tuple[float, float]]:

@@ -133,6 +133,8 @@ def load_flow_series(
         parts = fill_intensities(lines.parts(), elements.stores, intensities, hours)
         return FlowSeries(elements.network, elements.stores, hours, True, parts)
     network = _open_network(reference)
+    if network is not None and not isinstance(network, Network):
+        intensities = replace(intensities, unit_names=_read_unit_names(network))
     if network is not None and options.injections is not None:
         return _load_injection_series(_build_network(network), options, intensities)
     _reject_injections(options, name)
@@ -204,6 +206,17 @@ def _open_network(reference: str | Mapping[str, Any]) -> Network | PandapowerNet
     if form == "pandapower":
         return read_net(read_text(Path(file.strip()), BYTES_MAX), name)
     return load_network(name, Path())
+
+
+def _read_unit_names(net: PandapowerNet) -> dict[str, str]:
+    """Return the pandapower name of each unit that can be a source, by its id."""
+    prefixes = {"ext_grid": "external-grid", "asymmetric_sgen": "asymmetric-sgen"}
+    return {
+        f"{prefixes.get(table, table)}-{row.get('index')}": str(row["name"])
+        for table in ("gen", "sgen", "storage", *prefixes)
+        for row in net.frames.get(table, ())
+        if row.get("name")
+    }
 
 
 def _build_network(network: Network | PandapowerNet) -> Network:
@@ -291,7 +304,7 @@ def _load_injection_series(
         if loaded
     )
     exclusions = _list_exclusions(replace(network, loads=injected_loads), options.names)
-    left_out = [*exclusions, *injections.remarks]
+    left_out = [*exclusions, *_list_replaced_units(network, injections), *injections.remarks]
     mean_hours = hours if injections.step_s or options.hours else 0.0
     batches = injections.parts()
     if intensities.imports is not None:
@@ -302,6 +315,20 @@ def _load_injection_series(
     intensities = _match_plants(intensities, network.buses, plants, first.flow, left_out)
     parts = fill_intensities(chain([first], flows), (), intensities, mean_hours)
     return FlowSeries(first.flow.network, (), hours, True, parts, left_out)
+
+
+def _list_replaced_units(network: Network, injections: Injections) -> Iterator[str]:
+    """Describe the network's own loads and generators, and their buses that have no row at all."""
+    from gridpact.energy.grid.topology import format_ids
+
+    file = injections.file
+    units = [unit for unit in network.loads if unit.p_w or unit.q_var]
+    if units:
+        ids = format_ids([unit.load_id for unit in units])
+        yield f"{ids}: the rows of {file} replace all loads and generators of the network"
+    listed = {network.buses[index].bus_id for index in np.unique(injections.bus)}
+    if unlisted := list(dict.fromkeys(unit.bus for unit in units if unit.bus not in listed)):
+        yield f"{format_ids(unlisted)}: no row in {file}, so load and generation count as 0 MW"
 
 
 def _match_plants(

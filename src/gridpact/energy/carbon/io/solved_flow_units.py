@@ -13,6 +13,8 @@ from gridpact.energy.carbon import MeterPolicy, metered
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from gridpact.core.model.carbon import FloatArray
+
 _STORAGE = "storage-"
 _PLANTS = ("gen-", "sgen-", "asymmetric-sgen-", _STORAGE)
 """Prefixes of the units that remain sources while they are idle, so that their factors apply."""
@@ -38,7 +40,11 @@ def attach_units(flow: SolvedFlow, units: Sequence[Unit], policy: MeterPolicy) -
     count = int((network.load_kind == LoadKind.CONSUMPTION).sum())
     bus = np.array([unit.bus for unit in units], np.int64)
     p_mw = np.array([unit.p_mw for unit in units])
-    gross_mw = [np.bincount(bus, np.maximum(sign * p_mw, 0.0), count) for sign in (-1, 1)]
+
+    def sum_by_bus(unit_mw: FloatArray) -> FloatArray:
+        return np.bincount(bus, unit_mw, count).astype(np.float64)
+
+    gross_mw = [sum_by_bus(np.maximum(sign * p_mw, 0.0)) for sign in (-1, 1)]
     load_share, feed_in_share = (
         np.divide(net, gross, out=np.zeros(count), where=gross > 0.0)[bus]
         for net, gross in zip(metered(gross_mw[0], gross_mw[1], policy), gross_mw, strict=True)
@@ -62,6 +68,6 @@ def attach_units(flow: SolvedFlow, units: Sequence[Unit], policy: MeterPolicy) -
         load_kind=np.append(network.load_kind, np.full(is_storage.sum(), LoadKind.CHARGING)),
     )
     source_mw = np.append(flow.p_source_mw[0, :grids], fed_in_mw[is_source])
-    consumed_mw = np.bincount(bus, drawn_mw * ~is_storage, count)
+    consumed_mw = sum_by_bus(drawn_mw * ~is_storage)
     load_mw = np.concatenate([consumed_mw, flow.p_load_mw[0, count:], drawn_mw[is_storage]])
     return SolvedFlow(network, source_mw[None], load_mw[None], flow.p_from_mw, flow.p_to_mw)

@@ -258,3 +258,13 @@ def test_faulty_files_are_rejected(tmp_path: Path, old: str, new: str, words: st
 def test_a_file_that_cannot_be_read(tmp_path: Path) -> None:
     with pytest.raises(InputError, match="cannot be read"):
         read_injections(tmp_path / "none.csv", BUSES)
+
+
+def test_the_networks_replaced_units_and_their_buses_without_rows_are_named(tmp_path: Path) -> None:
+    grid = tmp_path / "grid"
+    grid.mkdir()
+    path = file(tmp_path, "start,bus,load_mw\n2024-06-01T12:00:00Z,b,0.002\n")
+    result = gridpact.trace(grid_folder(grid), {"import": 0.4}, injections=path)
+    assert result.snapshots["consumed_mw"].to_list() == pytest.approx([0.002])
+    subjects = [set(text.partition(":")[0].split(", ")) for text in result.left_out]
+    assert subjects[-2:] == [{"home", "shop", "pv"}, {"b2"}]

@@ -53,6 +53,11 @@ def test_unsupported_elements_are_traced_from_their_results() -> None:
     assert "load-2" in result.left_out[1]
 
 
+def test_a_factor_under_a_unit_name_is_told_the_id(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match="name of sgen-0"):
+        gridpact.trace(edit(tmp_path, "sgen", "name", "chp"), FACTORS | {"chp": 0.5})
+
+
 def test_net_metering_applies() -> None:
     result = gridpact.trace(FILE, FACTORS, meters="net")
     assert result.snapshots["consumed_mw"][0] == pytest.approx(6 + 3 + 1.5 + 1.1)
