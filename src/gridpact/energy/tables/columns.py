@@ -97,7 +97,7 @@ class Columns:
                 problems += [
                     f"column {shown(name)} is not known; call it {' or '.join(forms)}, or remove it"
                     for name in unknown
-                    if _resembles(name, key, forms)
+                    if resembles(name, key, forms)
                 ]
         if problems:
             raise InputError([Problem(self.name, message) for message in problems])
@@ -220,7 +220,7 @@ class Columns:
             raise InputError(problems)
 
 
-def _resembles(name: str, key: str, forms: Mapping[str, int] | Sequence[str]) -> bool:
+def resembles(name: str, key: str, forms: Mapping[str, int] | Sequence[str]) -> bool:
     """Test whether an unknown column may mean an absent one, as `limt` and `limit_price` do."""
     compact = compact_name(name)
     has_stem = isinstance(forms, Mapping) and compact.startswith(key)

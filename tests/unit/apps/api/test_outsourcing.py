@@ -179,6 +179,18 @@ def test_a_dictionary_of_frames_equals_its_file(library, tmp_path: Path) -> None
     assert_loads_equal_trace(outsource(flow), file)
 
 
+@pytest.mark.parametrize("library", [pl, pd])
+def test_a_flow_ignores_helper_columns_but_no_misspelt_one(library) -> None:
+    buses = library.DataFrame({"ID": [1], "Load_MW": [2.0], "name": ["mill"]})
+    source = {"id": ["gas"], "bus": [1], "p_mw": [2.0], "t_per_mwh": [0.4], "owner": ["ada"]}
+    result = trace({"buses": buses, "sources": library.DataFrame(source)})
+    assert result.loads["t_per_h"].to_list() == pytest.approx([0.8])
+    for name in ("behind_metre", "P_MW"):
+        with pytest.raises(InputError) as caught:
+            trace({"buses": buses, "sources": library.DataFrame(source | {name: [True]})})
+        assert [problem.where for problem in caught.value.problems] == [f"flow: sources[1].{name}"]
+
+
 @pytest.mark.parametrize("flow", [{}, {"buses": {1, 2}}, {"buses": pl.DataFrame({"name": ["a"]})}])
 @pytest.mark.parametrize("function", [trace, outsource])
 def test_a_faulty_dictionary_is_reported_as_the_flow(function, flow) -> None:

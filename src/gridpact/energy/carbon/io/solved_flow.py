@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from gridpact.core.model.carbon import FlowToTrace
 from gridpact.energy.carbon import check_flow
 from gridpact.energy.carbon.io.solved_flow_elements import (
+    INTENSITY_KEYS,
     build_flow,
     read_elements,
     read_object,
 )
+from gridpact.energy.tables.columns import resembles
 from gridpact.energy.tables.data_frames import is_frame
+from gridpact.energy.tables.header import compact_name
 from gridpact.energy.tables.toml_table import Findings, TableReader
 
 if TYPE_CHECKING:
@@ -22,6 +26,11 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon import Store
 
 FORMAT = "gridpact-solved-flow-1"
+_COLUMNS = {
+    "buses": ("id", "load_mw"),
+    "sources": ("id", "bus", "p_mw", "kind", "behind_meter", "store", *INTENSITY_KEYS),
+    "branches": ("id", "from_bus", "to_bus", "p_from_mw", "p_to_mw"),
+}
 _ID_COLUMNS = frozenset({"id", "bus", "from_bus", "to_bus"})
 
 
@@ -47,23 +56,44 @@ def read_with_stores(path: Path) -> tuple[FlowToTrace, tuple[Store, ...]]:
 def decode_tables(tables: Mapping[str, Any], name: str) -> tuple[FlowToTrace, tuple[Store, ...]]:
     """Decode a dictionary with a file's keys, whose tables may be frames, as `read_with_stores`."""
     values = {
-        str(key): _list_rows(value) if is_frame(value) else _convert_value(value)
+        str(key): _list_rows(value, _COLUMNS.get(key, ()))
+        if is_frame(value)
+        else _convert_value(value)
         for key, value in tables.items()
     }
     return _decode({"format": FORMAT} | values, name)
 
 
-def _list_rows(frame: Any) -> list[dict[str, Any]]:
+def _list_rows(frame: Any, known: Sequence[str]) -> list[dict[str, Any]]:
     """Return a frame's rows, with numbered elements as texts. A cell may hold a dictionary."""
     if hasattr(frame, "to_dicts"):
         rows = frame.to_dicts()
     else:
         is_unnamed = not any(frame.index.names) or frame.index.name in frame.columns
         rows = frame.reset_index(drop=is_unnamed).to_dict("records")
+    keys = _match_columns(list(rows[0]) if rows else [], known)
+    rows = [_convert_value({key: row[name] for name, key in keys.items()}) for row in rows]
     return [
-        {key: str(cell) if key in _ID_COLUMNS else cell for key, cell in cells.items()}
-        for cells in map(_convert_value, rows)
+        {key: str(cell) if key in _ID_COLUMNS else cell for key, cell in row.items()}
+        for row in rows
     ]
+
+
+def _match_columns(names: Sequence[Any], known: Sequence[str]) -> dict[Any, str]:
+    """Return the key of each column, in any case, except of helper columns.
+
+    A column that may mean an absent one keeps its name, so that the decoder rejects it.
+    """
+    spelt = {compact_name(key): key for key in known}
+    keys = {name: spelt.get(compact_name(str(name)), str(name)) for name in names}
+    counts = Counter(keys.values())
+    absent = [key for key in known if key not in counts]
+    return {
+        # Of `id` and `ID`, neither may silently replace the other.
+        name: key if counts[key] == 1 else str(name)
+        for name, key in keys.items()
+        if key in known or any(resembles(key, other, [other]) for other in absent)
+    }
 
 
 def _convert_value(value: Any) -> Any:
