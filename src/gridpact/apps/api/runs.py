@@ -20,7 +20,7 @@ from gridpact.core.model import CertificatePolicy, RunResult, Scenario
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.output_files import is_unused
 from gridpact.core.registry import MARKETS, load
-from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder, scratch_folder
+from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder
 from gridpact.energy.metering.import_warnings import is_about_missing_data
 from gridpact.markets.microgrid.io.days import BUILT_IN as MICROGRID_DAYS
 from gridpact.node.engine.identity import EMBEDDED
@@ -29,7 +29,6 @@ from gridpact.simulation.runner.baseline import NETTING
 from gridpact.simulation.runner.trade_log import TradeLog
 from gridpact.simulation.scenario import (
     builtin_scenario,
-    load_profiles,
     load_scenario,
     scenario_file,
 )
@@ -156,22 +155,7 @@ def choose_scenario(
     )
     days, seed = (None if value is None else int(value) for value in (days, seed))  # from NumPy
     if isinstance(scenario, Mapping):
-        with scratch_folder() as folder:
-            content = convert_dictionary(scenario, folder)
-            loaded = load_scenario(DICTIONARY, content, seed=seed)
-            chosen = choose_scenario(
-                loaded,
-                days=days,
-                seed=seed,
-                market=market,
-                certificates=certificates,
-                prefix=prefix,
-                problems=problems,
-            )
-            if not any(folder.iterdir()):
-                return chosen
-            # Read the data frame's file before it is deleted.
-            return dataclasses.replace(chosen, profiles=load_profiles(chosen))
+        scenario = load_scenario(DICTIONARY, convert_dictionary(scenario), seed=seed)
     all_problems = list(problems)
     if days is not None and not 1 <= days <= DAYS_MAX:
         all_problems.append(Problem(f"{prefix}days", f"{days} is not in 1..{DAYS_MAX}"))

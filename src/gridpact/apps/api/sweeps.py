@@ -35,7 +35,6 @@ from gridpact.core.errors import (
     SettingWarning,
     describe_missing_package,
 )
-from gridpact.core.scratch import scratch_folder
 from gridpact.core.user_functions import UserFunctionError
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.node.runtime.forked_workers import has_forks, map_on_forks
@@ -155,7 +154,7 @@ def _run_sweep(
         # Paths are absolute, because workers can have other working directories.
         if isinstance(scenario, Mapping):
             file = Path.cwd() / DICTIONARY
-            content = convert_dictionary(scenario, stack.enter_context(scratch_folder()))
+            content = convert_dictionary(scenario)
         else:
             file = scenario_file(scenario).resolve()
             content = read_toml(file)

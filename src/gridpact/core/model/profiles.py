@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.market import Quality
+from gridpact.core.model.named_frame import NamedFrame
 from gridpact.core.model.slots import Slot, SlotRow, row_of
 from gridpact.core.model.wall_clock import WallClock
 
@@ -101,8 +102,8 @@ class DataPolicy:
 class ProfileSource:
     """Source of load and generation profiles. Unset fields are detected from the files."""
 
-    files: tuple[Path, ...]
-    """The user's files; none for the SimBench extract that ships with the package."""
+    files: tuple[Path | NamedFrame, ...]
+    """The user's files or frame; none for the SimBench extract that ships with the package."""
     time_column: str
     """Name of the time column, or of the date and time columns joined by ` + `."""
     time_zone: str

@@ -5,12 +5,13 @@ from __future__ import annotations
 import hashlib
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.model import ProfileLayout, Quality, Repeats
+from gridpact.core.model.named_frame import NamedFrame
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import find_profile
 from gridpact.energy.metering.file_format import add_time_column, value_columns
@@ -141,7 +142,8 @@ def _read_with_profiles(
             time_zone, settings, profiles, slot_length_s=window.slot_s, asks_about_zones=False
         )
         options = replace(options, moves_plants=source.move_plants, divides_rises=True)
-        data = read_with_gaps(source.files, options)
+        # A scenario cannot combine a frame with format profiles.
+        data = read_with_gaps(cast("Sequence[Path]", source.files), options)
     except InputError as error:
         return _Contents(problems=list(error.problems))
     contents = _Contents(notes=list(map(str, data.notes)))
@@ -306,11 +308,13 @@ def _find_only_column(table: Table, source: ProfileSource) -> str:
     return values[0]
 
 
-def describe_source(path: Path) -> str:
-    """Return a file's name and its SHA-256, separated by a space."""
+def describe_source(path: Path | NamedFrame) -> str:
+    """Return the name and SHA-256 of a file or frame, separated by a space."""
+    if isinstance(path, NamedFrame):
+        return f"{path.name} {path.sha256}"
     with path.open("rb") as stream:
         return f"{path.name} {hashlib.file_digest(stream, 'sha256').hexdigest()}"
 
 
-def _name_files(paths: Sequence[Path]) -> str:
+def _name_files(paths: Sequence[Path | NamedFrame]) -> str:
     return paths[0].name if len(paths) == 1 else f"{paths[0].name} and {len(paths) - 1} more files"

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import hashlib
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from itertools import compress, pairwise
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
@@ -15,6 +14,7 @@ from gridpact.core.model.assets import utc_text
 from gridpact.core.model.file_notes import FileNotes
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection.vocabulary import NO_VALUE
+from gridpact.energy.metering.series import describe_source
 from gridpact.energy.prices.columns import choose_decimal_mark, choose_prices, choose_unit
 from gridpact.energy.series.columns import read_columns
 from gridpact.energy.series.times import TimeOptions, read_row_times
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from datetime import date, tzinfo
     from pathlib import Path
 
+    from gridpact.core.model.named_frame import NamedFrame
     from gridpact.energy.prices.units import PriceUnit
     from gridpact.energy.series.columns import Columns
 
@@ -72,7 +73,7 @@ class Prices(NamedTuple):
     notes: FileNotes
 
 
-def read_prices(paths: Sequence[Path], form: PriceFormat) -> tuple[Prices, list[str]]:
+def read_prices(paths: Sequence[Path | NamedFrame], form: PriceFormat) -> tuple[Prices, list[str]]:
     """Return the prices of some files in chronological order, and each file's name and SHA-256.
 
     Rows that are empty, faulty or contradictory leave gaps. Files may overlap where they agree.
@@ -85,10 +86,9 @@ def read_prices(paths: Sequence[Path], form: PriceFormat) -> tuple[Prices, list[
     sources = []
     for path in paths:
         try:
-            with path.open("rb") as stream:
-                sources.append(f"{path.name} {hashlib.file_digest(stream, 'sha256').hexdigest()}")
+            sources.append(describe_source(path))
         except (OSError, ValueError) as error:
-            raise unreadable_file(path, error) from error
+            raise unreadable_file(cast("Path", path), error) from error
         own = _CACHE.get((sources[-1], form)) or _read_file(path, form)
         if len(_CACHE) > _CACHED_FILES_MAX:
             _CACHE.clear()
@@ -105,7 +105,7 @@ def read_prices(paths: Sequence[Path], form: PriceFormat) -> tuple[Prices, list[
     return Prices(rows, files[0].unit, FileNotes(choices, (*faults, *overlaps))), sources
 
 
-def _read_file(path: Path, form: PriceFormat) -> Prices:
+def _read_file(path: Path | NamedFrame, form: PriceFormat) -> Prices:
     columns = _select_auction(read_columns(path), form.sequence)
     name = choose_prices(columns, form.column, form.currency)
     unit = choose_unit(columns, name, form.unit, form.currency)

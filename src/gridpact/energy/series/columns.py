@@ -14,6 +14,7 @@ import polars as pl
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.files import read_bytes
 from gridpact.core.model.file_notes import FileNotes
+from gridpact.core.model.named_frame import NamedFrame
 from gridpact.energy.metering.detection.time_axis import list_time_columns
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.dialect import decode_text
@@ -132,7 +133,10 @@ class Columns:
 
 
 def read_columns(
-    path: Path, delimiter: str | None = None, known: Sequence[str] = (), last_required: str = ""
+    path: Path | NamedFrame,
+    delimiter: str | None = None,
+    known: Sequence[str] = (),
+    last_required: str = "",
 ) -> Columns:
     """Read a JSON file, or a table with the arguments of `open_table`.
 
@@ -141,6 +145,8 @@ def read_columns(
     Raises:
         InputError: the file cannot be read, or is JSON of an unknown structure.
     """
+    if isinstance(path, NamedFrame):
+        return convert_table(open_table(path), known, last_required)
     try:
         with path.open("rb") as stream:
             # Without byte order marks and zeros, JSON starts alike in UTF-8 and UTF-16.

@@ -21,6 +21,7 @@ from gridpact.energy.series.times import find_usual_step_s, read_row_times
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from gridpact.core.model.named_frame import NamedFrame
     from gridpact.energy.series.columns import Columns
     from gridpact.energy.series.times import TimeOptions
 
@@ -36,7 +37,11 @@ _DWD_UTC_SINCE_S = 946_684_800
 
 
 def read_temperatures(
-    path: Path, column: str, options: TimeOptions, needed_s: range, delimiter: str | None = None
+    path: Path | NamedFrame,
+    column: str,
+    options: TimeOptions,
+    needed_s: range,
+    delimiter: str | None = None,
 ) -> Weather:
     """Return the evenly spaced, valid temperatures around the start of the needed period.
 

@@ -1,11 +1,12 @@
 """Scenarios given as dictionaries, whose profiles and prices may be polars or pandas data frames.
 
-A dictionary is converted to the content of a scenario file, and a frame to a CSV file, so that both
-pass the same checks as files do.
+A dictionary is converted to the content of a scenario file, in which a frame takes the place of a
+path, so that both pass the same checks as files do.
 """
 
 from __future__ import annotations
 
+import hashlib
 import os
 from collections.abc import Mapping
 from contextlib import suppress
@@ -17,6 +18,7 @@ import numpy as np
 import polars as pl
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.model.named_frame import NamedFrame
 from gridpact.energy.metering.file_format import UNITS
 from gridpact.energy.tables.data_frames import convert_frame
 from gridpact.simulation.scenario.tariffs import SERIES_KEYS
@@ -24,13 +26,13 @@ from gridpact.simulation.scenario.tariffs import SERIES_KEYS
 DICTIONARY = Path("scenario")
 """Placeholder file name of a dictionary in messages. Its paths start at the current folder."""
 FRAME = "profiles.frame"
-"""The key of the data frame, and the name of its file in messages and manifests."""
+"""The key of the data frame, and its name in messages and manifests."""
 DATE_KEYS = frozenset({"first_day", "from", "to", "commissioned"})
 FILE_KEYS = ("source", "file", "profile", "delimiter", "decimal", "dates")
 
 
-def convert_dictionary(scenario: Mapping[str, Any], folder: Path) -> dict[str, Any]:
-    """Return a dictionary as the content of a scenario file; a frame is written into `folder`.
+def convert_dictionary(scenario: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a dictionary as the content of a scenario file, with frames as `NamedFrame`.
 
     Raises:
         InputError: the frame's unit or time zone is not stated, or it has no time column.
@@ -38,7 +40,7 @@ def convert_dictionary(scenario: Mapping[str, Any], folder: Path) -> dict[str, A
     content: dict[str, Any] = _convert_value("", scenario)
     profiles = content.get("profiles")
     if isinstance(profiles, dict) and "frame" in profiles:
-        content["profiles"] = _write_frame(profiles, folder / FRAME)
+        content["profiles"] = _convert_profiles(profiles)
     elif hasattr(profiles, "columns"):
         message = 'is a data frame without a unit; write {"frame": FRAME, "unit": "kwh"}'
         raise InputError([Problem(f"{DICTIONARY}: profiles", message)])
@@ -50,22 +52,25 @@ def convert_dictionary(scenario: Mapping[str, Any], folder: Path) -> dict[str, A
         for key in SERIES_KEYS:
             series = tariff.get(key) if isinstance(tariff, dict) else None
             if isinstance(series, dict) and "frame" in series:
-                _write_prices(series, folder / f"{prefix}tariff.{key}.frame")
+                _convert_prices(series, f"{prefix}tariff.{key}.frame")
     return content
 
 
-def _write_prices(table: dict[str, Any], file: Path) -> None:
-    """Replace the frame of a price series by a file; a pandas `Series` counts as one column."""
+def _convert_prices(table: dict[str, Any], name: str) -> None:
+    """Put a price series' frame in the place of its file; a pandas `Series` is one column."""
     if "file" in table:
-        raise InputError([Problem(f"{DICTIONARY}: {file.name}", "replaces file; remove one")])
+        raise InputError([Problem(f"{DICTIONARY}: {name}", "replaces file; remove one")])
     frame = table.pop("frame")
     frame = frame.to_frame("price") if hasattr(frame, "to_frame") else frame
-    frame = convert_frame(frame, f"{DICTIONARY}: {file.name}")
+    frame = convert_frame(frame, f"{DICTIONARY}: {name}")
     zoned = pl.col(pl.Datetime(time_zone="*"))
-    frame.with_columns(
-        zoned.dt.convert_time_zone("UTC").dt.strftime("%Y-%m-%d %H:%M:%S%.fZ")
-    ).write_csv(file, float_scientific=False)
-    table["file"] = str(file)
+    times = zoned.dt.convert_time_zone("UTC").dt.strftime("%Y-%m-%d %H:%M:%S%.fZ")
+    table["file"] = _name_frame(name, frame.with_columns(times))
+
+
+def _name_frame(name: str, frame: pl.DataFrame) -> NamedFrame:
+    text = frame.write_csv(float_scientific=False)
+    return NamedFrame(name, hashlib.sha256(text.encode()).hexdigest(), frame)
 
 
 def _convert_value(key: str, value: Any) -> Any:
@@ -84,8 +89,8 @@ def _convert_value(key: str, value: Any) -> Any:
     return value
 
 
-def _write_frame(table: dict[str, Any], file: Path) -> dict[str, Any]:
-    """Write the frame of a [profiles] table, and return the table that describes the file."""
+def _convert_profiles(table: dict[str, Any]) -> dict[str, Any]:
+    """Return a [profiles] table with its frame in the place of a file."""
     problems = {
         key: "applies only to files, not to a data frame; remove it"
         for key in FILE_KEYS
@@ -112,9 +117,15 @@ def _write_frame(table: dict[str, Any], file: Path) -> dict[str, Any]:
     time, offset = pl.col(column), ""
     if times[column].time_zone is not None:
         time, offset = time.dt.convert_time_zone("UTC"), "Z"
-    frame.with_columns(
+    frame = frame.with_columns(
         time.dt.strftime(f"%Y-%m-%d %H:%M:%S%.f{offset}"),
         pl.col(pl.Float32, pl.Float64).fill_nan(None),  # pandas marks a gap with NaN
-    ).write_csv(file, float_scientific=False)
-    notation = {"delimiter": ",", "decimal": ".", "time_column": column}
-    return {"label": "start", **table, **notation, "source": "csv", "file": str(file)}
+    )
+    notation = {"decimal": ".", "time_column": column}
+    return {
+        "label": "start",
+        **table,
+        **notation,
+        "source": "csv",
+        "file": _name_frame(FRAME, frame),
+    }

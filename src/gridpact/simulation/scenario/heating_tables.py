@@ -91,9 +91,10 @@ def _read_series_keys(
     if not table.is_valid:
         return None
     run_zone = str(run.zone).removeprefix("UTC") or "UTC"  # An offset prints as UTC+01:00.
-    path, delimiter, options = folder / name, None, TimeOptions(zone, run_zone, time_column)
+    path = folder / name if own else profiles.files[0]
+    delimiter, options = None, TimeOptions(zone, run_zone, time_column)
     if not own:
-        path, delimiter = profiles.files[0], profiles.delimiter
+        delimiter = profiles.delimiter
         zone = zone or profiles.time_zone or ""
         options = TimeOptions(zone, run_zone, time_column, profiles.month_first, profiles.label)
     end_s = midnight_s(run.first_day + timedelta(days=run.days), run.zone)

@@ -19,6 +19,7 @@ from gridpact.core.model import (
     ProfileSource,
     ProfileUnit,
 )
+from gridpact.core.model.named_frame import NamedFrame
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.metering.catalogue import find_profile
 from gridpact.energy.metering.file_format import UNITS, choose_zone
@@ -157,8 +158,10 @@ def read_profile_source(
     return source, tables if known else None
 
 
-def _expand_files(table: TableReader, folder: Path) -> tuple[Path, ...]:
+def _expand_files(table: TableReader, folder: Path) -> tuple[Path | NamedFrame, ...]:
     """Expand a path, folder, glob pattern or list of these into files, sorted by name."""
+    if table.has("file") and isinstance(frame := table.get_raw("file"), NamedFrame):
+        return (frame,)
     files: dict[Path, None] = {}
     allowed = "a path relative to the scenario file, or a list of paths"
     named = table.text("file", allowed, joined="\0")
@@ -184,7 +187,7 @@ def _expand_files(table: TableReader, folder: Path) -> tuple[Path, ...]:
 
 
 def _read_source_with_profiles(
-    table: TableReader, files: tuple[Path, ...], folder: Path
+    table: TableReader, files: tuple[Path | NamedFrame, ...], folder: Path
 ) -> ProfileSource:
     """Read a source whose files are described by format profiles, which other keys override."""
     table.refuse(("format", "time_column", *COLUMN_KEYS), "the profile describes the columns")
@@ -207,7 +210,7 @@ def _read_source_with_profiles(
 
 def _read_custom_source(
     table: TableReader,
-    files: tuple[Path, ...],
+    files: tuple[Path | NamedFrame, ...],
     time_zone: str,
     *,
     parquet: bool,

@@ -8,6 +8,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, shown
+from gridpact.core.model.named_frame import NamedFrame
 from gridpact.core.model.price_series import PriceSeries
 from gridpact.core.quantize import divide_half_even
 from gridpact.core.text.amounts import HIGHEST_PRICES
@@ -107,7 +108,12 @@ def _read_table(
     table = tariff.table(f"{price}_series")
     if tariff.faulty(f"{price}_series"):
         return None
-    files = table.text("file", "a path, or a list of paths", joined="\n")
+    paths: Sequence[Path | NamedFrame]
+    if table.has("file") and isinstance(frame := table.get_raw("file"), NamedFrame):
+        paths = [frame]
+    else:
+        files = table.text("file", "a path, or a list of paths", joined="\n")
+        paths = [folder / name for name in files.split("\n")]
     form = PriceFormat(
         currency=currency,
         unit=_read_unit(table, currency) if table.has("unit") else None,
@@ -127,7 +133,6 @@ def _read_table(
     if not has_valid_keys:
         return None
     try:
-        paths = [folder / name for name in files.split("\n")]
         (rows, unit, notes), sources = read_prices(paths, form)
     except InputError as error:
         for problem in error.problems:

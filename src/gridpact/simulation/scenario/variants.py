@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import json
 import pickle
-import re
 from dataclasses import dataclass
 from itertools import product
 from math import prod
@@ -157,8 +156,6 @@ def _affects_profiles(field: str) -> bool:
 
 def _hash(content: Mapping[str, Any], sources: Sequence[str]) -> str:
     plain = json.dumps(content, default=str)
-    # A data frame lies in a new temporary folder each time; `sources` has the hash of its content.
-    plain = re.sub(r'"file": "[^"]*\.frame"', '"file": ""', plain)
     # Normalize, so that 1 equals 1.0 and the order of keys does not matter.
     canonical = json.dumps(json.loads(plain, parse_int=float), sort_keys=True)
     return hashlib.sha256(

@@ -207,3 +207,17 @@ def test_a_pandas_frame_needs_a_time_zone():
     assert run({"frame": frame, "unit": "kwh"}).bills.equals(run().bills)
     with pytest.raises(InputError, match="time_zone: is missing"):
         run({"frame": frame.tz_localize(None), "unit": "kwh"})
+
+
+def test_frames_are_read_without_a_file(monkeypatch):
+    def write_text_only(frame, file=None, **options):
+        assert file is None
+        return write_csv(frame, **options)
+
+    write_csv = pl.DataFrame.write_csv
+    monkeypatch.setattr(pl.DataFrame, "write_csv", write_text_only)
+    # Polars prints this float with an exponent, and the names could pass for a row of numbers.
+    frame = FRAME.rename({"a": "1", "sun": "2"}).with_columns(b=1e-7)
+    members = [{"id": "ada", "load": "1", "pv": "2"}, {"id": "bob", "load": "b"}]
+    result = run({"frame": frame, "unit": "kwh"}, members)
+    assert result.bills.equals(run({"frame": FRAME.with_columns(b=0.0), "unit": "kwh"}).bills)

@@ -1,0 +1,20 @@
+"""A caller's data frame in the place of a scenario's data file."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    import polars as pl
+
+
+@dataclass(frozen=True, slots=True)
+class NamedFrame:
+    """A table in memory, with the name and hash that identify it among the inputs of a run."""
+
+    name: str
+    """Its key in the scenario, such as `profiles.frame`."""
+    sha256: str
+    """Hash of the table as CSV text, which does not depend on its layout in memory."""
+    frame: pl.DataFrame = field(compare=False, repr=False)
