@@ -88,7 +88,8 @@ class Columns:
         unknown = [name for name in self.header if name not in self.names.values()]
         for key, forms in spellings.items():
             if key in required and key not in self.names:
-                hint = closest(next(iter(forms)), unknown)
+                similar = (name for name in unknown if resembles(name, key, forms))
+                hint = closest(next(iter(forms)), similar)
                 where = f" to the header in {self._name_header()}" if self.file else ""
                 problems.append(
                     f"has no column {' or '.join(map(repr, forms))}{hint}; add it{where}"
@@ -172,6 +173,13 @@ class Columns:
         value = self[key][row]
         text = shown(value if isinstance(value, int | float) else str(value or ""))
         return f"{self.names[key]} {text}"
+
+    def list_frame_labels(self) -> pl.Series:
+        """Return each row's label in a unique pandas index of one level, or else its position."""
+        index = self._labels
+        if index is None or index.nlevels > 1 or not index.is_unique:
+            return self._positions
+        return convert_column("index", index.to_series(), self.name).gather(self._positions)
 
     def name_row(self, row: int) -> str:
         """Name a row by its line in a file, or by its index label or position in a frame."""

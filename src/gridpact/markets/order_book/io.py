@@ -46,7 +46,7 @@ _QUANTITIES = range(QUANTITY_MAX + 1)
 
 @dataclass(frozen=True, slots=True)
 class OrderTable:
-    """The orders of all slots, sorted by slot and id, with the labels from their table."""
+    """The orders of all slots, sorted by slot and tie-break, with their table's labels."""
 
     name: str
     """The file or argument, for messages."""
@@ -108,8 +108,13 @@ def read_orders(
     table.keep(is_kept)
     book, energy_wh = book[rows], energy_wh[rows]
 
-    ids = read_ids(table, "order_id") if "order_id" in table else pl.Series(rows)
-    ranks = rank_orders(table, ids)
+    if "order_id" in table:
+        ids = read_ids(table, "order_id")
+        ranks = rank_orders(table, ids)
+    else:
+        ids = pl.Series(rows) if table.file else table.list_frame_labels()
+        # The earlier row wins a tie, whatever its label, as it does in a file of the same rows.
+        ranks = np.arange(len(rows))
     labels = {"order_id": ids, "participant": read_ids(table, "participant"), "book": book}
     is_bid = read_sides(table)
     price, limit = _read_prices(table, is_bid)

@@ -174,6 +174,22 @@ def test_rows_are_numbered_and_empty_orders_are_counted(market: str) -> None:
     assert clear(market, frame.head(1))["slots"]["empty_orders"].to_list() == [1]
 
 
+@pytest.mark.parametrize(
+    "index", [pd.Index([7, 9, 2, 0]), pd.Index(list("zyxw"), name="id"), pd.RangeIndex(4)]
+)
+def test_a_unique_index_names_the_orders_and_the_earlier_row_wins_a_tie(index: pd.Index) -> None:
+    offers = [(name, 1, "offer", 0.1, 1.0) for name in ("ada", "ben")]
+    rows = [(None,) * 5, *offers, ("cleo", 1, "bid", 0.3, 1.0)]
+    frame = pd.DataFrame(rows, index, ["participant", "slot", "side", "price", "energy_kwh"])
+    tables = clear("auction", frame, tie="time")
+    assert tables["trades"]["seller", "seller_order", "buyer_order"].rows() == [
+        ("ada", index[1], index[3])
+    ]
+    assert tables["unmatched"]["order_id"].to_list() == [index[2]]
+    repeated = frame.set_axis([0, 1, 0, 1])
+    assert clear("auction", repeated, tie="time")["trades"]["buyer_order"].to_list() == [3]
+
+
 def test_unmatched_orders_can_be_quoted_again(orders: Path) -> None:
     first = clear("uniform", orders)
     unmatched = first["unmatched"]

@@ -13,7 +13,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import SlotTariff
 from gridpact.core.units import MICRO_PER_CURRENCY, SECONDS_PER_MINUTE
 from gridpact.energy.tables.column_values import choose_zone
-from gridpact.markets.bilateral.io.lengths import LONGEST_S
+from gridpact.markets.bilateral.io.contracts import LONGEST_S
 from gridpact.markets.bilateral.io.settings import SPLITS
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES, PRICE_MAX, BilateralRules
 
