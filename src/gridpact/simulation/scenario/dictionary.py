@@ -7,10 +7,11 @@ path, so that both pass the same checks as files do.
 from __future__ import annotations
 
 import hashlib
+import math
 import os
 from collections.abc import Mapping
 from contextlib import suppress
-from datetime import date
+from datetime import date, datetime
 from pathlib import Path
 from typing import Any
 
@@ -80,7 +81,14 @@ def _convert_value(key: str, value: Any) -> Any:
     if isinstance(value, list | tuple):
         return [_convert_value(key, item) for item in value]
     if isinstance(value, np.generic):
-        return value.item()
+        value = value.item()
+    if isinstance(value, float) and math.isclose(value, round(value, 6), rel_tol=1e-14):
+        return round(value, 6)  # 0.1 * 3 is 0.30000000000000004, but a price has six decimals.
+    if key in DATE_KEYS and isinstance(value, datetime):
+        if value.hour or value.minute or value.second:
+            message = f"{value} is not at midnight; pass a day, such as its .date()"
+            raise InputError([Problem(f"{DICTIONARY}: {key}", message)])
+        return value.date()
     if isinstance(value, os.PathLike):
         return os.fspath(value)
     if key in DATE_KEYS and isinstance(value, str):

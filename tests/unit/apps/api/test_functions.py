@@ -16,6 +16,7 @@ import pytest
 import gridpact
 from gridpact.core.errors import InputError
 from gridpact.ledger.orderbook.matching import match_quotes
+from gridpact.simulation.scenario.dictionary import convert_dictionary
 
 TIMES = [datetime(2024, 6, 1, tzinfo=UTC) + timedelta(hours=hour) for hour in range(48)]
 FRAME = pl.DataFrame({"time": TIMES, "a": 0.125, "sun": 0.25, "b": 0.5})
@@ -221,3 +222,10 @@ def test_frames_are_read_without_a_file(monkeypatch):
     members = [{"id": "ada", "load": "1", "pv": "2"}, {"id": "bob", "load": "b"}]
     result = run({"frame": frame, "unit": "kwh"}, members)
     assert result.bills.equals(run({"frame": FRAME.with_columns(b=0.0), "unit": "kwh"}).bills)
+
+
+def test_a_dictionary_takes_a_midnight_as_a_day_and_a_computed_price():
+    content = convert_dictionary({"first_day": TIMES[0], "retail": 0.1 * 3, "share": 1 / 3})
+    assert content == {"first_day": TIMES[0].date(), "retail": 0.3, "share": 1 / 3}
+    with pytest.raises(InputError):
+        convert_dictionary({"first_day": TIMES[1]})
