@@ -22,6 +22,7 @@ from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.member.page import MemberPages
 from gridpact.simulation.reports.summary import run_json
 from gridpact.simulation.runner import baseline
+from gridpact.simulation.scenario import load_profiles
 from gridpact.simulation.study import ARRAYS, run_study, summarize_run
 
 pytestmark = pytest.mark.filterwarnings("ignore::gridpact.core.errors.SettingWarning")
@@ -88,7 +89,8 @@ def draw_street(folder, seed, planning):
 
 
 def load(street, **tables):
-    return choose_scenario(street | tables, days=None, seed=None)
+    scenario = choose_scenario(street | tables, days=None, seed=None)
+    return replace(scenario, profiles=load_profiles(scenario))
 
 
 def set_registers(scenario, name):
