@@ -14,6 +14,8 @@ from tests.support.waiting import HANG_S
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.credentials.accounts import Role
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.other_entries import select_vouchers
 
 NOON_S = int(datetime(2027, 1, 5, 12, tzinfo=UTC).timestamp())
 
@@ -97,3 +99,26 @@ def test_a_mapped_file_is_billed_with_a_logo(folder: Path, november: Path, phone
         phone.get_by_role("button", name="Issue 2 documents").press("Enter")
         check_page(phone, "2 documents issued")
     site.accounts.close()
+
+
+def test_a_table_without_signs_is_booked_as_money_paid(folder: Path, phone: Page) -> None:
+    site = replace(open_site(folder, unlock(folder / KEY)), now_s=lambda: NOON_S)
+    invitation = site.accounts.invite("office", Role.OPERATOR, "", NOON_S)
+    rows = b"Datum;Name;Verwendungszweck;Betrag\n15.12.2026;Druckerei;Toner;18,00\n"
+    table = {"name": "costs.csv", "mimeType": "text/csv", "buffer": rows}
+    with serving(site) as served:
+        phone.goto(f"{served.address}/invitation/{invitation}")
+        phone.get_by_label("New password").fill("sonnenblume 17")
+        phone.keyboard.press("Enter")
+        phone.get_by_role("link", name="Upload readings").first.wait_for()
+        phone.goto(f"{served.address}/office/payments/statements")
+        phone.get_by_label("Statements from your online banking").set_input_files(table)
+        phone.get_by_role("button", name="Show preview").click()
+        check_page(phone, "Read as money paid")
+        phone.get_by_role("link", name="Read as money paid").click()
+        phone.wait_for_url(lambda url: "direction=out" in url)
+        phone.get_by_role("button", name="Book the statement").click()
+        phone.wait_for_url(lambda url: "/unmatched" in url)
+    site.accounts.close()
+    with read_database(folder) as db:
+        assert [entry.cents for entry in select_vouchers(db).values()] == [-1800]
