@@ -56,6 +56,18 @@ def test_the_function_agrees_with_the_command(options, tmp_path):
     assert_frame_equal(tables["contracts"], convert_units(pl.read_csv(output)))
 
 
+@pytest.mark.parametrize(
+    ("penalties", "export_kwh", "is_fined"),
+    [("ours", 75, False), ("ours", 74, True), ("paper", 99, True)],
+)
+def test_only_our_penalties_have_a_tolerance(penalties, export_kwh, is_fined):
+    readings = pl.read_csv(METERS).with_columns(pl.col("export_kwh").replace(60, export_kwh))
+    members = settle(readings=readings, penalties=penalties)["members"]
+    wind = members.row(by_predicate=pl.col("participant") == "wind", named=True)
+    assert wind["damages"] < 0
+    assert (wind["fines"] < 0) == is_fined
+
+
 def test_a_default_costs_money_and_credit():
     tables = settle(penalties="paper")
     # 40 kWh are missing, which cost the buyer 0.75 - 0.55 - 0.04 more each. Of the 160 kWh at 0.55

@@ -90,7 +90,7 @@ def clear_bilateral(
         time_zone=time_zone,
     )
     inputs = read_inputs(file, readings, options)
-    settlement = settle(inputs, options.tariff, options.rules)
+    settlement = settle(inputs, options.tariff, options.rules, options.scoring)
     if output is not None:
         write_table(output, tabulate_contracts(settlement, inputs.table))
     if as_json:

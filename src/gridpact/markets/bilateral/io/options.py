@@ -13,11 +13,14 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import SlotTariff
 from gridpact.core.units import MICRO_PER_CURRENCY, SECONDS_PER_MINUTE
 from gridpact.energy.tables.column_values import choose_zone
+from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, PAPER_SCORING
+from gridpact.ledger.settlement.scores import ScoreRules
 from gridpact.markets.bilateral.io.contracts import LONGEST_S
 from gridpact.markets.bilateral.io.settings import SPLITS
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES, PRICE_MAX, BilateralRules
 
 RULES = {"ours": DEFAULT_RULES, "paper": PAPER_RULES}
+_SCORING = {"ours": HOUSEHOLD_SCORING, "paper": PAPER_SCORING}
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,6 +29,7 @@ class FileOptions:
 
     tariff: SlotTariff
     rules: BilateralRules
+    scoring: ScoreRules
     length_s: int | None
     """Length of each contract, or None to infer it from the starts."""
     time_zone: str | None
@@ -64,6 +68,7 @@ def parse_options(
     return FileOptions(
         SlotTariff(_to_micro(retail), _to_micro(feed_in), _to_micro(network_fee), "file", ""),
         replace(RULES[penalties], split=SPLITS[split]),
+        ScoreRules(tolerance_permille=_SCORING[penalties].tolerance_permille),
         None if contract_minutes is None else int(contract_minutes) * SECONDS_PER_MINUTE,
         time_zone,
         spell,

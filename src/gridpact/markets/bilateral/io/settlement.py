@@ -15,7 +15,7 @@ from gridpact.core.units import split_by_largest_remainder
 from gridpact.ledger.scores.scoring import NEW_MEMBER, aggregate_deals, evaluate_round
 from gridpact.ledger.settlement import Registers, contract_lines, scores, trade_id
 from gridpact.ledger.settlement.score_parts import ScoreParts
-from gridpact.ledger.settlement.scores import PAPER_RULES, after_round
+from gridpact.ledger.settlement.scores import PAPER_RULES, ScoreRules, after_round
 from gridpact.ledger.settlement.sharing import grid_lines
 from gridpact.markets.bilateral.clearing import build_contract
 from gridpact.markets.bilateral.defaults import find_defaults
@@ -57,7 +57,9 @@ class FileSettlement:
         )
 
 
-def settle(inputs: Inputs, tariff: SlotTariff, rules: BilateralRules) -> FileSettlement:
+def settle(
+    inputs: Inputs, tariff: SlotTariff, rules: BilateralRules, scoring: ScoreRules
+) -> FileSettlement:
     """Settle every metered interval, and charge penalties at the end of each local day.
 
     All members start without credit.
@@ -75,7 +77,9 @@ def settle(inputs: Inputs, tariff: SlotTariff, rules: BilateralRules) -> FileSet
     imports_wh = metered.amounts[IMPORT]
     result = FileSettlement(scores=dict.fromkeys(metered.meters, NEW_MEMBER))
     for number, (day, rows) in enumerate(days.items(), start=1):
-        round_ = Round(result, msgspec.structs.replace(tariff, billing_day=day.isoformat()), rules)
+        round_ = Round(
+            result, msgspec.structs.replace(tariff, billing_day=day.isoformat()), rules, scoring
+        )
         for row in rows:
             if signed := by_start.get(starts_s[row]):
                 parties = {name for deal in signed for name in (deal.seller, deal.buyer)}
@@ -95,8 +99,15 @@ def settle(inputs: Inputs, tariff: SlotTariff, rules: BilateralRules) -> FileSet
 class Round:
     """Settlement round of one billing day, which adds its lines and scores to `result`."""
 
-    def __init__(self, result: FileSettlement, tariff: SlotTariff, rules: BilateralRules) -> None:
+    def __init__(
+        self,
+        result: FileSettlement,
+        tariff: SlotTariff,
+        rules: BilateralRules,
+        scoring: ScoreRules = PAPER_RULES,
+    ) -> None:
         self._result, self._tariff, self._rules = result, tariff, rules
+        self._scoring = scoring
         self._lines: dict[str, list[BillLine]] = defaultdict(list)
         self._deliveries: list[scores.Delivery] = []
         self._defaults: dict[str, list[SlotDefault]] = defaultdict(list)
@@ -154,7 +165,7 @@ class Round:
             )
             for delivery in self._deliveries
         )
-        ended = evaluate_round(self._tariff, self._result.scores, dealt, PAPER_RULES)
+        ended = evaluate_round(self._tariff, self._result.scores, dealt, self._scoring)
         for owner, lines in penalties(self._rules.penalties, MARKET, self._defaults, ended).items():
             self._result.lines[owner] += lines
             self._charge(owner, lines)

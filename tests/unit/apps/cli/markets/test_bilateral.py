@@ -62,18 +62,23 @@ def test_the_worked_example_of_a_file(tmp_path: Path) -> None:
             "credit_micro": 100_000_000,
         },
         "sol": {
-            "total_nano": 4_048_000_000,
+            "total_nano": 4_080_000_000,
             "damages_nano": -320_000_000,
-            "fines_nano": -32_000_000,
+            "fines_nano": 0,
             "fine_shares_nano": 0,
-            "credit_micro": 0,
+            "credit_micro": 100_000_000,
         },
     }
     (row,) = csv.DictReader(out.read_text().splitlines())
     assert row["delivered_wh"] == "8000"
     assert row["seller_damages_nano"] == "-320000000"
     assert row["buyer_damages_nano"] == "320000000"
-    assert (row["seller_fine_nano"], row["buyer_fine_nano"]) == ("-32000000", "0")
+    assert (row["seller_fine_nano"], row["buyer_fine_nano"]) == ("0", "0")
+
+    # Only a shortfall of more than a quarter is fined.
+    settle_files(tmp_path, "-o", out, meters=METERS.replace("sol,,8", "sol,,7"))
+    (row,) = csv.DictReader(out.read_text().splitlines())
+    assert (row["seller_fine_nano"], row["buyer_fine_nano"]) == ("-48000000", "0")
 
 
 @pytest.mark.parametrize("penalties", ["ours", "paper"])
