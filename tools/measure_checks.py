@@ -32,6 +32,7 @@ from gridpact.community.readings.amounts import (
 )
 from gridpact.community.readings.day_parts import compare_part, select_scaled
 from gridpact.community.readings.shapes import check_shapes
+from gridpact.community.readings.suspect_hours import find_suspect_hours, summarize_days
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator
@@ -204,12 +205,12 @@ def compare_parts(
 
 def check_parts(
     community: Community, change: Callable[[Meter], Meter], hours: tuple[int, int]
-) -> Iterator[tuple[bool, bool, int]]:
+) -> Iterator[tuple[bool, bool, bool, int]]:
     """Change a part of every tenth day.
 
     Yields:
-        Whether the meter's own file is asked, whether a file of five changed meters is, and the
-        surplus Wh that are billed because neither its own file nor the whole day is asked.
+        Whether the meter's own file of this part is asked, whether a file of five changed meters
+        is, whether a file with the complete day is, and the surplus Wh that pass in that file.
     """
     for number in range(REFERENCE_DAYS, community.days, 10):
         parts = list(compare_parts(community, change, hours, number))
@@ -217,28 +218,45 @@ def check_parts(
             file = (parts[index - back] for back in range(5))
             group = {other: item for other, own, _, item in file if item and own == side}
             is_asked = bool(result and result.is_scaled)
-            surplus_wh = 0 if is_asked else int((wh - community.meters[name][side][number]).sum())
-            if surplus_wh > 0:
-                new = sum_meter(name, {side: wh[np.newaxis]}, number)
-                stored = community.select(number - HISTORY_DAYS, number, [name])
-                if ask([community.members[name]], new, stored):
-                    surplus_wh = 0
-            yield is_asked, bool(select_scaled(group)), surplus_wh
+            is_day_asked = ask_whole_day(community, name, side, wh, number)
+            surplus_wh = int((wh - community.meters[name][side][number]).sum())
+            yield (
+                is_asked,
+                bool(select_scaled(group)),
+                is_day_asked,
+                0 if is_day_asked else surplus_wh,
+            )
+
+
+def ask_whole_day(community: Community, name: str, side: int, wh: IntArray, number: int) -> bool:
+    """Return whether a file with this complete day of one meter raises a question."""
+    day, series = FIRST + timedelta(number), (point_id(name), side)
+    new = sum_meter(name, {side: wh[np.newaxis]}, number)
+    stored = community.select(number - HISTORY_DAYS, number, [name])
+    if ask([community.members[name]], new, stored):
+        return True
+    earlier = range(number - REFERENCE_DAYS, number)
+    usual = {FIRST + timedelta(n): community.meters[name][side][n].tolist() for n in earlier}
+    summary = summarize_days((stored[series] | new[series]).values())
+    parts = find_suspect_hours(wh, new[series][day], summary)
+    results = (compare_part(wh.tolist(), part, usual, day, side) for part in parts)
+    return any(result and result.is_scaled for result in results)
 
 
 def print_parts(communities: Collection[Community]) -> None:
     """Print how often a file's part of a day raises a question."""
     factors = {label: fault for label, fault in FAULTS.items() if " x " in label}
-    print("Asked in a file of one meter, and of five; the largest surplus that passes, in kWh")
-    print(" " * 26, *(f"{f'{first} to {end} h':>18}" for first, end in PARTS))
+    print("Asked in a file of one meter, of five, and of the whole day; the largest surplus in kWh")
+    print(" " * 26, *(f"{f'{first} to {end} h':>25}" for first, end in PARTS))
     for label, change in ({"true readings": lambda meter: meter} | factors | CHANGES).items():
         cells = []
         for hours in PARTS:
             results = [
                 result for item in communities for result in check_parts(item, change, hours)
             ]
-            alone, together, surplus_wh = np.array(results).T
-            cells.append(f"{alone.mean():7.1%}{together.mean():7.1%}{surplus_wh.max() / 1000:4.0f}")
+            *asked, surplus_wh = np.array(results).T
+            shares = "".join(f"{column.mean():7.1%}" for column in asked)
+            cells.append(f"{shares}{surplus_wh.max() / 1000:4.0f}")
         print(f"{label:26}", *cells)
 
 

@@ -1,4 +1,4 @@
-"""Check of a file's part of a day against the same hours of the meter's usual days.
+"""Check of a part of a day against the same hours of the meter's usual days.
 
 The checks of whole days miss a wrong factor in a part, because the rest of the day keeps the base
 load and the last digits as they were. `tools/measure_checks.py` measures this check too.
@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from functools import cache
-from itertools import pairwise
+from itertools import chain, pairwise
 from math import gcd
 from statistics import median, median_low
 from typing import TYPE_CHECKING, NamedTuple
@@ -19,6 +19,7 @@ from gridpact.community.ledger_days import energy_of
 from gridpact.community.members.terms import ledger_point_id, point_id
 from gridpact.community.readings.amounts import (
     CONSUMPTION,
+    DIRECTIONS,
     REFERENCE_DAYS_MIN,
     DayTotal,
     find_nearest,
@@ -26,6 +27,7 @@ from gridpact.community.readings.amounts import (
 )
 from gridpact.community.readings.series import FED_IN, TAKEN
 from gridpact.community.readings.shapes import RANGE_FACTOR, SCALE_FACTOR, is_scaled_part
+from gridpact.community.readings.suspect_hours import find_suspect_hours, summarize_days
 from gridpact.energy.tables.calendar import day_bounds
 
 if TYPE_CHECKING:
@@ -42,6 +44,8 @@ if TYPE_CHECKING:
     from gridpact.community.readings.shapes import Factors
     from gridpact.ledger.days.types import MarkedEnergy
 
+QUANTITIES = (TAKEN, FED_IN)
+"""The position of each direction in the readings."""
 BASE_HOURS_MIN = 10
 """Length from which a part shows a base load. A car can charge throughout a shorter one."""
 MORNING_HOUR = 6
@@ -53,9 +57,10 @@ RAMP_HOURS, SPREAD_W_MIN = 3, 3_000
 
 
 class _Part(NamedTuple):
-    """The intervals of a metering point's day that come from the same files."""
+    """Some intervals of a metering point's day, which may share a wrong factor."""
 
     point: str
+    direction: int
     day: date
     slots: slice
     """The whole day's position in the readings."""
@@ -117,23 +122,21 @@ def find_scaled_parts(
         return []
 
     groups: dict[tuple[date, bytes, int], dict[str, PartComparison]] = defaultdict(dict)
-    for part in _list_parts(readings):
-        name = point_id(part.point)
+    for part in chain(_list_file_parts(readings), _list_suspect_parts(readings, known)):
+        name, direction = point_id(part.point), part.direction
         ((start_s, _),) = day_bounds(part.day, 1, office.settings.zone)
-        for direction, quantity in enumerate((TAKEN, FED_IN)):
-            series = name, direction
-            new = known.new.get(series, {})
-            wh = readings.wh[quantity, rows[name], part.slots] * part.is_included
-            if not wh.any() or not (part.day in new or (name, start_s) in waiting_days):
-                continue
-            totals = known.stored.get(series, {}) | new
-            measured = [day for day, total in totals.items() if total.shape and day != part.day]
-            usual = {
-                day: read_intervals(part.point, direction, day)
-                for day in find_nearest(measured, part.day)
-            }
-            if result := compare_part(wh.tolist(), part.is_included, usual, part.day, direction):
-                groups[part.day, part.is_included.tobytes(), direction][name] = result
+        new = known.new.get((name, direction), {})
+        wh = readings.wh[QUANTITIES[direction], rows[name], part.slots] * part.is_included
+        if not wh.any() or not (part.day in new or (name, start_s) in waiting_days):
+            continue
+        totals = known.stored.get((name, direction), {}) | new
+        measured = [day for day, total in totals.items() if total.shape and day != part.day]
+        usual = {
+            day: read_intervals(part.point, direction, day)
+            for day in find_nearest(measured, part.day)
+        }
+        if result := compare_part(wh.tolist(), part.is_included, usual, part.day, direction):
+            groups[part.day, part.is_included.tobytes(), direction][name] = result
     factors: Factors = defaultdict(dict)
     for (day, _, direction), group in groups.items():
         for name in select_scaled(group):
@@ -148,19 +151,42 @@ def select_scaled(group: Mapping[str, PartComparison]) -> list[str]:
     return [name for name, part in group.items() if part.is_scaled or (is_common and part.is_high)]
 
 
-def _list_parts(readings: Readings) -> Iterator[_Part]:
+def _list_days(readings: Readings) -> dict[date, slice]:
+    """Return each day's position in the readings."""
+    spans = (slice(*span) for span in pairwise([*readings.firsts, len(readings.starts_s)]))
+    return dict(zip(readings.days, spans, strict=True))
+
+
+def _list_suspect_parts(readings: Readings, known: KnownDays) -> Iterator[_Part]:
+    """Yield the hours that stand out in the days that the files have completely."""
+    spans = _list_days(readings)
+    for row, point in enumerate(readings.points):
+        for direction, quantity in enumerate(QUANTITIES):
+            series = point_id(point), direction
+            if not (new := known.new.get(series)):
+                continue
+            usual = summarize_days((known.stored.get(series, {}) | new).values())
+            for day, span in spans.items():
+                if day in new and not readings.unread[row][span].any():
+                    wh = readings.wh[quantity, row, span]
+                    for is_included in find_suspect_hours(wh, new[day], usual):
+                        yield _Part(point, direction, day, span, is_included)
+
+
+def _list_file_parts(readings: Readings) -> Iterator[_Part]:
     """Yield the parts of the days that have gaps, or in which a file begins or ends."""
-    spans = [slice(*span) for span in pairwise([*readings.firsts, len(readings.starts_s)])]
+    spans = _list_days(readings)
     for point, unread in zip(readings.points, readings.unread, strict=True):
         # Intervals between the same two seams get the same number.
         seams_s = sorted(readings.seams_s.get(point, ()))
         pieces = np.searchsorted(seams_s, readings.starts_s, side="right")
-        for day, span in zip(readings.days, spans, strict=True):
+        for day, span in spans.items():
             is_read = ~unread[span]
             if is_read.all() and pieces[span.start] == pieces[span.stop - 1]:
                 continue
             for piece in np.unique(pieces[span][is_read]):
-                yield _Part(point, day, span, is_read & (pieces[span] == piece))
+                for direction in DIRECTIONS:
+                    yield _Part(point, direction, day, span, is_read & (pieces[span] == piece))
 
 
 def compare_part(

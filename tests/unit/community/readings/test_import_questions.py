@@ -141,6 +141,19 @@ def test_a_factor_in_half_a_day_stops_its_import_in_any_order(week, tmp_path, fa
         Community(week).apply(ImportReadings([faulty]))
 
 
+@pytest.mark.parametrize("factor", [4, 10, 10.1])
+@pytest.mark.parametrize("wrong", [range(48), range(24, 72), range(37, 90)])
+def test_a_factor_in_some_hours_of_a_complete_day_stops_its_import(week, tmp_path, factor, wrong):
+    day = [round(factor * wh) if slot in wrong else wh for slot, wh in enumerate(LOAD)]
+    apply_after_stop(week, ImportReadings([write(tmp_path, {ADA: day}, [7])]), "constant_factor")
+
+
+def test_a_complete_day_on_which_a_car_charges_is_no_factor(week, tmp_path):
+    path = write(tmp_path, {ADA: [*LOAD[:72], *(wh + 2750 for wh in LOAD[72:])]}, [7])
+    Community(week).apply(ImportReadings([path]))
+    assert energy_of(Office.open(week), "m1", FIRST + timedelta(7))
+
+
 def test_an_accepted_part_of_a_day_is_not_asked_again(week, tmp_path):
     faulty = cut(write(tmp_path, {ADA: [4 * wh for wh in LOAD]}, [7]), 0, 48)
     apply_after_stop(week, ImportReadings([faulty]), "constant_factor")
