@@ -11,9 +11,12 @@ _HEAD_BYTES = 2**12
 _DIMENSION = re.compile(rb'<(?:\w+:)?dimension ref="(?:\w+:)?([A-Z]{1,3})(\d{1,7})"')
 
 
-def count_stated_cells(archive: zipfile.ZipFile) -> int:
-    """Return the cells of all sheets that state their range, which includes formatted cells."""
-    cells = 0
+def measure_sheets(archive: zipfile.ZipFile) -> tuple[int, int]:
+    """Return the cells of the sheets that state their range, and the bytes of the other sheets.
+
+    A range includes the cells that have only a format.
+    """
+    cells = unstated_bytes = 0
     for member in archive.infolist():
         is_sheet = member.filename.startswith("xl/worksheets/sheet")
         if is_sheet and member.compress_type == zipfile.ZIP_DEFLATED:
@@ -24,7 +27,9 @@ def count_stated_cells(archive: zipfile.ZipFile) -> int:
             ):
                 if stated := _DIMENSION.search(sheet.read(_HEAD_BYTES)):
                     cells += _number_column(stated[1]) * int(stated[2])
-    return cells
+                elif member.filename.endswith(".xml"):
+                    unstated_bytes += member.file_size
+    return cells, unstated_bytes
 
 
 def _number_column(letters: bytes) -> int:

@@ -17,6 +17,7 @@ import xlsxwriter
 
 from gridpact.core.errors import InputError
 from gridpact.energy.tables import limits, sheet_process
+from gridpact.energy.tables.csv_table import CsvTable
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table, open_tables
 from gridpact.energy.tables.sheets import load_sheets
@@ -44,9 +45,13 @@ def replace_in_part(path, part, old, new):
         parts = {name: archive.read(name) for name in archive.namelist()}
     assert old in parts[part]
     parts[part] = parts[part].replace(old, new)
-    with zipfile.ZipFile(path, "w") as archive:
+    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
         for name, content in parts.items():
             archive.writestr(name, content)
+
+
+def remove_range(path):
+    replace_in_part(path, "xl/worksheets/sheet1.xml", b'<dimension ref="A1:B3"/>', b"")
 
 
 def write_ods(path, last_rows):
@@ -298,3 +303,37 @@ def test_archive_that_is_not_a_workbook_is_named(tmp_path):
         archive.writestr("june.csv", "time,kwh")
     with pytest.raises(InputError, match="is not an XLSX, XLS or ODS workbook; unpack it"):
         open_table(tmp_path / "m.zip")
+
+
+def test_only_sheets_without_a_range_have_the_lower_size_limit(tmp_path, monkeypatch):
+    path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
+    with monkeypatch.context() as patch:
+        patch.setattr(limits, "UNSTATED_BYTES_MAX", 100)
+        assert read_values(open_table(path)) == ["1", "2"]
+        remove_range(path)
+        assert_too_large(path)
+    assert read_values(open_table(path)) == ["1", "2"]
+
+
+def test_workbook_without_a_range_gets_too_little_memory_for_distant_cells(tmp_path):
+    path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
+    row = b'<row r="1000000"><c r="X1000000"><v>1</v></c></row>'  # just under the limit of cells
+    replace_in_part(path, "xl/worksheets/sheet1.xml", b"</sheetData>", row + b"</sheetData>")
+    remove_range(path)
+    with zipfile.ZipFile(path, "a", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("xl/media/image1.bmp", bytes(150_000_000))
+    assert_too_large(path)
+
+
+@pytest.mark.parametrize("end", ["\n", "\r", "\r\n"])
+def test_long_line_is_found_at_every_offset(tmp_path, monkeypatch, end):
+    monkeypatch.setattr(limits, "LINE_BYTES_MAX", 20)
+    monkeypatch.setattr(CsvTable, "_read_line", lambda _, stream: stream.readline())
+    path = tmp_path / "m.csv"
+    for offset in range(12):
+        head = f"time,kwh{end}a,{'1' * (offset + 1)}{end}"
+        path.write_text(head + "b,".ljust(20, "2") + end, newline="")
+        assert len(read_values(open_table(path))) == 2
+        path.write_text(head + "b,".ljust(21, "2") + end, newline="")
+        with pytest.raises(InputError, match="20 bytes"):
+            read_values(open_table(path))

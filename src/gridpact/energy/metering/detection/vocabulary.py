@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from functools import lru_cache
+from functools import cache, cached_property, lru_cache
 from typing import Literal
 from unicodedata import normalize
 
@@ -30,15 +30,21 @@ class Words:
     """
 
     def __init__(self, pattern: str, *, camel_case: bool = False) -> None:
-        words = re.compile(pattern, re.IGNORECASE)
+        self._pattern = pattern
+        # Compiling all patterns at import would slow down every command that reads a table.
+        compile_words = cache(lambda: re.compile(pattern, re.IGNORECASE))
 
         def occurs_in(text: str) -> bool:
+            words = compile_words()
             text = separate_words(text)
             return bool(words.search(text) or (camel_case and words.search(_HUMP.sub(" ", text))))
 
         # The daily files of a month ask about the same column names again and again.
         self._occurs_in = lru_cache(maxsize=4096)(occurs_in)
-        self._whole_words = re.compile(rf"\w*(?:{pattern})\w*", re.IGNORECASE)
+
+    @cached_property
+    def _whole_words(self) -> re.Pattern[str]:
+        return re.compile(rf"\w*(?:{self._pattern})\w*", re.IGNORECASE)
 
     def __contains__(self, text: str) -> bool:
         return self._occurs_in(text)
