@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import warnings
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -116,6 +117,12 @@ def test_a_units_factor_precedes_that_of_its_bus_and_its_kind(feeder: Any) -> No
         ("bus", 6, "in_service", False),
         ("switch", 1, "closed", True),
         ("switch", 6, "closed", False),
+        ("line", 2, "length_km", 0.62),
+        ("line", 0, "c_nf_per_km", 100.0),
+        ("trafo", 0, "vk_percent", 12.1),
+        ("load", 3, "q_mvar", 0.2),
+        ("sgen", 0, "q_mvar", 0.01),
+        ("ext_grid", 0, "vm_pu", 1.02),
     ],
 )
 def test_a_network_changed_after_its_results_is_rejected_until_solved_again(
@@ -127,6 +134,47 @@ def test_a_network_changed_after_its_results_is_rejected_until_solved_again(
     assert caught.value.problems[-1].code == "results_outdated"
     consumed_mw = gridpact.trace(solve(feeder), FACTORS).snapshots["consumed_mw"].item()
     assert consumed_mw == pytest.approx(feeder.res_load.p_mw.sum())
+
+
+SOLVERS = {
+    "ac": solve,
+    "dc": pandapower.rundcpp,
+    "dc after ac": lambda net: pandapower.rundcpp(solve(net)),
+    "opf": partial(pandapower.runopp, numba=False),
+    "slack": partial(solve, distributed_slack=True),
+    "options": partial(
+        solve, trafo_model="pi", calculate_voltage_angles=False, enforce_q_lims=True
+    ),
+}
+
+
+@pytest.mark.parametrize(
+    ("name", "solver", "table", "column", "value"),
+    [
+        ("case14", "ac", "trafo", "tap_pos", 0),
+        ("case14", "ac", "gen", "vm_pu", 1.03),
+        ("case14", "ac", "shunt", "step", 0),
+        ("case14", "dc", "trafo", "tap_pos", 0),
+        ("case14", "dc after ac", "line", "x_ohm_per_km", 9.0),
+        ("case14", "opf", "gen", "max_p_mw", 10.0),
+        ("case14", "slack", "gen", "p_mw", 41.0),
+        ("case14", "slack", "gen", "slack_weight", 2.0),
+        ("example_multivoltage", "options", "trafo", "vn_lv_kv", 111.0),
+        ("example_multivoltage", "ac", "impedance", "xft_pu", 0.3),
+        ("example_multivoltage", "ac", "trafo3w", "in_service", False),
+    ],
+)
+def test_results_of_each_solver_are_traced_only_until_an_element_changes(
+    name: str, solver: str, table: str, column: str, value: object
+) -> None:
+    net = getattr(networks, name)()
+    net.gen["slack_weight"] = 1.0
+    SOLVERS[solver](net)
+    gridpact.trace(net, FACTORS)
+    net[table].loc[0, column] = value
+    with pytest.raises(InputError) as caught:
+        gridpact.trace(net, FACTORS)
+    assert caught.value.problems[-1].code == "results_outdated"
 
 
 def test_unbalanced_results_of_voltage_dependent_loads_are_solved_again(feeder: Any) -> None:

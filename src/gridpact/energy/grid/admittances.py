@@ -46,14 +46,15 @@ def build_branches(network: Network) -> Branches:
     """Compute the electrical parameters of all lines and transformers."""
     nominal_kv = {bus.bus_id: bus.nominal_kv for bus in network.buses}
     rows = [
-        *(_line_parameters(line, network.frequency_hz) for line in network.lines),
-        *(_transformer_parameters(transformer, nominal_kv) for transformer in network.transformers),
+        *(line_parameters(line, network.frequency_hz) for line in network.lines),
+        *(transformer_parameters(transformer, nominal_kv) for transformer in network.transformers),
     ]
     table = np.array(rows, dtype=np.float64).reshape(-1, 8).T
     return Branches(*(np.ascontiguousarray(column) for column in table))
 
 
-def _line_parameters(line: Line, frequency_hz: float) -> tuple[float, ...]:
+def line_parameters(line: Line, frequency_hz: float) -> tuple[float, ...]:
+    """Return a line's values of the fields of `Branches`."""
     series = line.length_km / line.parallel
     shunt = line.length_km * line.parallel
     max_a = line.max_i_a * line.parallel
@@ -69,7 +70,7 @@ def _line_parameters(line: Line, frequency_hz: float) -> tuple[float, ...]:
     )
 
 
-def _transformer_parameters(
+def transformer_parameters(
     transformer: Transformer, nominal_kv: dict[str, float]
 ) -> tuple[float, ...]:
     """Convert a transformer's nameplate data to pi-model parameters.

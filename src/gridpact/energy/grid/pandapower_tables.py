@@ -89,8 +89,8 @@ def network_of_frames(frames: Frames, frequency_hz: float, reference: str) -> Ne
         reference=reference,
         frequency_hz=frequency_hz,
         buses=tuple(_read_bus(row) for row in tables.get("bus", [])),
-        lines=tuple(_read_line(row) for row in tables.get("line", [])),
-        transformers=tuple(_read_transformer(row, source) for row in tables.get("trafo", [])),
+        lines=tuple(read_line(row) for row in tables.get("line", [])),
+        transformers=tuple(read_transformer(row, source) for row in tables.get("trafo", [])),
         external_grids=(
             *(
                 external_grid_of(row, _read_id(row, "external-grid"), _read_id(row, "bus", "bus"))
@@ -160,13 +160,15 @@ def _read_bus(row: Row) -> Bus:
     )
 
 
-def _read_line(row: Row) -> Line:
+def read_line(row: Row) -> Line:
+    """Read a row of the table `line`."""
     return line_of(
         row, _read_id(row, "line"), _read_id(row, "bus", "from_bus"), _read_id(row, "bus", "to_bus")
     )
 
 
-def _read_transformer(row: Row, source: Source) -> Transformer:
+def read_transformer(row: Row, source: Source) -> Transformer:
+    """Read a row of the table `trafo`; `source` collects what the model leaves out."""
     in_service = row.flag("in_service", default=True)
     tap = _read_tap(row, source) if in_service else Tap(0.0, 0.0)
     if in_service:

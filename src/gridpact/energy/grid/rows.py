@@ -59,7 +59,7 @@ class Row:
 
     def __init__(self, source: Source, where: str, values: Mapping[str, object]) -> None:
         self._source = source
-        self._values = values
+        self.values = values
         self.where = where
         """Location in messages: file and line, or file and element."""
 
@@ -69,11 +69,11 @@ class Row:
 
     def has(self, column: str) -> bool:
         """Return whether the table has `column`, even if this row has no value in it."""
-        return column in self._values
+        return column in self.values
 
     def has_value(self, column: str) -> bool:
         """Return whether the row has a value in `column`."""
-        value = self._values.get(column)
+        value = self.values.get(column)
         if isinstance(value, str):
             return bool(value.strip())
         return not (value is None or (isinstance(value, float) and math.isnan(value)))
@@ -82,7 +82,7 @@ class Row:
         """Read text, or a number as text; the value is required unless there is a default."""
         if not self.has_value(column):
             return self._use_default(column, "text", default) or ""
-        value = self._values[column]
+        value = self.values[column]
         if isinstance(value, str):
             return value.strip()
         if isinstance(value, int | float):
@@ -102,7 +102,7 @@ class Row:
 
         If `high` is infinite, the value may be too, as for an unlimited rating or an ideal source.
         """
-        cell = self._values.get(column)
+        cell = self.values.get(column)
         if type(cell) is float and low <= cell <= high:  # Formatting `allowed` takes far longer.
             return cell
         allowed = f"a number from {low:g} to {high:g}"
@@ -119,7 +119,7 @@ class Row:
 
     def total(self, column: str) -> float:
         """Read a required number, or the sum of a list of numbers."""
-        value = self._values.get(column)
+        value = self.values.get(column)
         parts = value if isinstance(value, list) else [value]
         rows = [Row(self._source, self.where, {column: part}) for part in parts]
         return sum(row.number(column) for row in rows)
@@ -128,7 +128,7 @@ class Row:
         self, column: str, default: int | None = None, *, low: int, high: int = 10**9
     ) -> int:
         """Read an integer from `low` to `high`; the value is required unless there is a default."""
-        cell = self._values.get(column)
+        cell = self.values.get(column)
         if type(cell) is int and low <= cell <= high:
             return cell
         allowed = f"a whole number from {low} to {high}"
@@ -146,7 +146,7 @@ class Row:
         """Read true or false, or 1 or 0; the value is required unless there is a default."""
         if not self.has_value(column):
             return bool(self._use_default(column, "true or false", default))
-        value = self._values[column]
+        value = self.values[column]
         word = str(value).strip().lower()
         if word in {"true", "1", "1.0"}:
             return True
@@ -175,7 +175,7 @@ class Row:
 
     def _parse_float(self, column: str, allowed: str) -> float:
         """Parse the value as a float; record a problem and return NaN if it is not a number."""
-        value = self._values[column]
+        value = self.values[column]
         if isinstance(value, int | float) and not isinstance(value, bool):
             try:
                 number = float(value)

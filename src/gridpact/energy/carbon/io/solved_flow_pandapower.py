@@ -1,7 +1,7 @@
 """Conversion of a pandapower network's saved results to the input of carbon tracing.
 
 Sources, loads and busbars are named as in `solved_flow_grid`. pandapower keeps its results when a
-network is edited, so they are compared with the powers and switch states that it has now.
+network is edited, so they are checked against its present set points, switches and branches.
 
 Source: pandapower's documentation of its elements' result tables, release 3.5.
 """
@@ -15,19 +15,16 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
-from gridpact.core.model.grid import CONSTANT_POWER, Bus
-from gridpact.core.units import W_PER_MW
+from gridpact.core.model.grid import Bus
 from gridpact.energy.carbon import MeterPolicy, check_flow
 from gridpact.energy.carbon.io.solved_flow_units import Unit, attach_units
-from gridpact.energy.grid.loads import factor_at
-from gridpact.energy.grid.pandapower_tables import read_loads
+from gridpact.energy.grid.pandapower_equations import compute_powers, fits_branch
+from gridpact.energy.grid.pandapower_json import DEFAULT_HZ, PandapowerNet
 from gridpact.energy.grid.rows import Row, Source
 from gridpact.energy.grid.topology import UnionFind, format_ids
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-
-    from gridpact.energy.grid.pandapower_json import PandapowerNet
 
 _QUESTION = (
     "the network has changed since its results were saved. Which do you mean? For the network as "
@@ -107,7 +104,7 @@ def read_results(net: PandapowerNet, policy: MeterPolicy) -> SavedFlow | None:
         changes = changes or [Problem(error.problems[0].where, message)]
     if changes:
         raise InputError([*changes, Problem(net.reference, _QUESTION, "results_outdated")])
-    left_out = ["gridpact's own power flow; the results that pandapower saved are traced instead"]
+    left_out = ["no new power flow was solved: the network's saved pandapower results are traced"]
     if reader.unsupplied:
         left_out.append(f"{format_ids(reader.unsupplied)}: no supply in the saved results")
     unit_buses = [(unit.unit_id, reader.buses[unit.bus].bus_id) for unit in reader.units]
@@ -142,8 +139,13 @@ class _ResultReader:
         self.units: list[Unit] = []
         self.unsupplied: list[str] = []
         self.has_zip_loads = False
+        self._slack_mw: float | None = None
+        """Power that a distributed slack adds for each unit of `slack_weight`."""
         self._bus_rows = list(self._list_rows("bus"))
-        # A DC power flow has angles, but no magnitudes. A bus without supply has neither.
+        # A DC power flow has no losses, but keeps the voltage magnitudes of an earlier AC one.
+        results = (row for name in ("res_line", "res_trafo") for row in net.frames.get(name, []))
+        self._is_ac = any(row.get("pl_mw") or row.get("ql_mvar") for row in results)
+        # A bus without supply has no angle.
         self._va_degree = [
             row.number("res_va_degree") if row.has_value("res_va_degree") else math.inf
             for row in self._bus_rows
@@ -165,7 +167,12 @@ class _ResultReader:
         """Build the single snapshot, with one node for each busbar."""
         sources, loads = self._read_terminals()
         switches = list(self._list_rows("switch"))
-        branches = [*self._read_branches(switches), *self._read_windings()]
+        open_ends = {
+            (row.text("et", ""), row.integer("element", low=0), self._find_bus(row, "bus"))
+            for row in switches
+            if not row.flag("closed", default=True)
+        }
+        branches = [*self._read_branches(open_ends), *self._read_windings(open_ends)]
         busbars = UnionFind(len(self._bus_ids))
         for row in switches:
             if row.text("et", "") != "b" or not row.flag("closed", default=True):
@@ -175,7 +182,8 @@ class _ResultReader:
                 powers_mw = (row.number(f"res_p_{end}_mw", 0) for end in ("from", "to"))
                 branches.append(_Branch(_name(row, "switch"), *ends, *powers_mw))
             elif all(self.buses[end].in_service for end in ends):
-                self._check_angles(row, *(self._va_degree[end] for end in ends))
+                if not math.isclose(*(self._va_degree[end] for end in ends), abs_tol=_EQUAL_DEGREE):
+                    self._note_change(row, "connects buses that it did not connect in the results")
                 busbars.join(*ends)
         first_buses, node = np.unique(busbars.roots(), return_inverse=True)
         network = FlowNetwork(
@@ -221,47 +229,50 @@ class _ResultReader:
                     self.units.append(Unit(name, bus, injected_mw))
                     if in_service and self._va_degree[bus] == math.inf:
                         self.unsupplied.append(name)
-                    elif in_service and row.has_value("res_p_mw"):
-                        self._check_set_point(table, row, bus, sign)
+                if in_service and self._va_degree[bus] != math.inf and row.has_value("res_p_mw"):
+                    self._check_set_points(table, row, self._bus_rows[bus])
         consumers = [
             _Terminal(bus.bus_id, index, LoadKind.CONSUMPTION, 0.0)
             for index, bus in enumerate(self.buses)
         ]
         return imports, consumers + exports + shunts
 
-    def _check_set_point(self, table: str, row: Row, bus: int, sign: int) -> None:
-        """Note a unit whose result differs from its power, unless the solver could choose that."""
-        if self._net.values.get("OPF_converged"):
-            is_dispatched = row.flag("controllable", default=table == "gen")
-        else:
-            is_dispatched = row.number("slack_weight", 0) != 0  # A distributed slack.
-        if is_dispatched or table in {"ward", "xward", "shunt"}:
+    def _check_set_points(self, table: str, row: Row, bus: Row) -> None:
+        """Note a unit whose results differ from its set points, unless the solver chose them."""
+        if table == "xward" or row.flag("step_dependency_table", default=False):
             return
-        factor = 1.0
-        if table == "gen":
-            set_mw = row.number("p_mw", 0) * row.number("scaling", 1)
-        else:
-            (load,) = read_loads({table: [row]})
-            set_mw = -sign * load.p_w / W_PER_MW
-            if load.p_shares != CONSTANT_POWER:
-                self.has_zip_loads = True
-                vm_pu = self._bus_rows[bus].number("res_vm_pu", 1)
-                factor = factor_at(load.p_shares, np.array([vm_pu])).item()
-        # The solver's options, which a file lacks, decide whether limits and ZIP shares count.
-        low_mw, high_mw = row.number("min_p_mw", -math.inf), row.number("max_p_mw", math.inf)
-        allowed_mw = set_mw, set_mw * factor, min(max(set_mw, low_mw), high_mw)
-        result_mw = row.number("res_p_mw")
-        if not any(
-            math.isclose(result_mw, mw, rel_tol=1e-6, abs_tol=_EQUAL_MW) for mw in allowed_mw
-        ):
-            self._note_change(row, f"has {set_mw:.7g} MW, but its result is {result_mw:.7g} MW")
+        is_optimal = self._net.values.get("OPF_converged")
+        is_slack = table == "ext_grid" or row.flag("slack", default=False)
+        is_dispatched = is_optimal and row.flag("controllable", default=table == "gen")
+        power, at_voltage = compute_powers(table, row, bus)
+        self.has_zip_loads |= table == "load" and power != at_voltage
+        if not is_optimal and (weight := row.number("slack_weight", 0)):
+            if self._slack_mw is None:
+                self._slack_mw = (row.number("res_p_mw") - power.real) / weight
+            at_voltage += weight * self._slack_mw
+        targets = {} if is_slack else {"p_mw": (power.real, at_voltage.real)}
+        if self._is_ac:
+            targets["q_mvar"] = power.imag, at_voltage.imag
+        for column, values in targets.items():
+            result = row.number(f"res_{column}", values[0])
+            low, high = (
+                row.number(f"min_{column}", -math.inf),
+                row.number(f"max_{column}", math.inf),
+            )
+            # The solver's options, which a file lacks, decide whether limits and ZIP shares count.
+            limited = min(max(result if is_dispatched else values[0], low), high)
+            if not any(_is_equal(result, x) for x in (limited, *(() if is_dispatched else values))):
+                wanted = f"{low:.7g} to {high:.7g}" if is_dispatched else f"{values[0]:.7g}"
+                self._note_change(row, f"has {column} = {wanted}, but its result is {result:.7g}")
+        # A generator at its reactive limit cannot hold its voltage.
+        limits = (row.number(f"{end}_q_mvar", math.inf) for end in ("min", "max"))
+        is_free = is_optimal or not self._is_ac or any(_is_equal(power.imag, q) for q in limits)
+        if row.has_value("vm_pu") and not is_free:
+            vm_pu = row.number("vm_pu")
+            if not _is_equal(vm_pu, result := bus.number("res_vm_pu", vm_pu)):
+                self._note_change(row, f"has vm_pu = {vm_pu:.7g}, but its result is {result:.7g}")
 
-    def _read_branches(self, switches: list[Row]) -> Iterator[_Branch]:
-        open_ends = {
-            (row.text("et", ""), row.integer("element", low=0), self._find_bus(row, "bus"))
-            for row in switches
-            if not row.flag("closed", default=True)
-        }
+    def _read_branches(self, open_ends: set[tuple[str, int, int]]) -> Iterator[_Branch]:
         for table, (prefix, *sides) in _BRANCHES.items():
             for row in self._list_rows(table):
                 index = row.integer("index", low=0)
@@ -275,26 +286,22 @@ class _ResultReader:
                 # A branch that is open at one end still draws its own losses at the other.
                 if not is_connected and min(powers_mw) < -_OPEN_END_MW:
                     self._note_change(row, "is switched off, but its result carries power")
-                elif is_connected and table == "line":
-                    self._check_line(row, ends, powers_mw)
+                elif is_connected and not self._fits_branch(table, row, ends):
+                    self._note_change(row, "has another impedance, tap or switch than its result")
                 yield _Branch(f"{prefix}-{index}", ends[0], ends[1], powers_mw[0], powers_mw[1])
 
-    def _check_line(self, row: Row, ends: list[int], powers_mw: list[float]) -> None:
-        """Note a line that was open when the network was solved; an open end has its own angle."""
-        for column, bus in zip(("res_va_from_degree", "res_va_to_degree"), ends, strict=True):
-            if row.has_value(column):
-                self._check_angles(row, row.number(column), self._va_degree[bus])
-        if not any(powers_mw):
-            self._check_angles(row, *(self._va_degree[bus] for bus in ends))
-
-    def _check_angles(self, row: Row, *angles_degree: float) -> None:
-        if not math.isclose(*angles_degree, abs_tol=_EQUAL_DEGREE):
-            self._note_change(row, "connects buses that it did not connect in the results")
+    def _fits_branch(self, table: str, row: Row, ends: list[int]) -> bool:
+        supplied = [self._va_degree[end] != math.inf for end in ends]
+        if not all(supplied):
+            return table == "dcline" or not any(supplied)
+        buses = (self._bus_rows[end] for end in ends)
+        hertz = self._net.values.get("f_hz", DEFAULT_HZ)
+        return fits_branch(table, row.values, hertz, *buses, is_ac=self._is_ac)
 
     def _note_change(self, row: Row, message: str) -> None:
         self.changes.append(Problem(row.where, message))
 
-    def _read_windings(self) -> Iterator[_Branch]:
+    def _read_windings(self, open_ends: set[tuple[str, int, int]]) -> Iterator[_Branch]:
         """Add a star point for each transformer with three windings, and yield its branches."""
         for row in self._list_rows("trafo3w"):
             name, star = _name(row, "transformer3w"), len(self._bus_ids)
@@ -305,6 +312,11 @@ class _ResultReader:
                 # Only the total loss is known. The feeding windings share it by their power.
                 loss_mw = sum(powers_mw) * p_mw / inflow_mw if p_mw > 0.0 else 0.0
                 bus = self._find_bus(row, f"{side}_bus")
+                is_open = ("t3", row.integer("index", low=0), bus) in open_ends
+                if (is_open or not row.flag("in_service", default=True)) and abs(
+                    p_mw
+                ) > _OPEN_END_MW:
+                    self._note_change(row, "is switched off, but its result carries power")
                 yield _Branch(f"{name}-{side}", bus, star, p_mw, loss_mw - p_mw)
 
     def _list_rows(self, table: str) -> Iterator[Row]:
@@ -326,6 +338,10 @@ class _ResultReader:
             row.problem(f"{column} names {bus_id}, which does not exist; correct it")
             self.source.raise_if_invalid()
         return self._bus_index[bus_id]
+
+
+def _is_equal(first: float, second: float) -> bool:
+    return math.isclose(first, second, rel_tol=1e-6, abs_tol=_EQUAL_MW)
 
 
 def _name(row: Row, prefix: str) -> str:
