@@ -48,7 +48,7 @@ def check_named_unit(source: ProfileSource, series: Iterable[str]) -> str:
 def check_unit(
     members: Sequence[Member], profiles: Profiles, days: Sequence[Sequence[Slot]]
 ) -> str:
-    """Return a warning if the median member's energy seems off by a factor of 1,000, or else "".
+    """Return a warning if members' energy seems off by a factor of 1,000, or else "".
 
     Args:
         days: the slots of the history and the traded days.
@@ -73,6 +73,17 @@ def check_unit(
         return (
             f"the median member uses up to {energy_text(median_wh)} a day, far more than a "
             'household; if the files are in Wh or W, set profiles.unit = "wh" or "w"'
+        )
+    # An empty flat can use as little, so this is no error.
+    tiny = [
+        member.participant_id
+        for member, wh in zip(members, np.maximum(load_wh, pv_wh), strict=True)
+        if member.load_column and wh < LEAST_WH_A_DAY
+    ]
+    if tiny:
+        return (
+            f"{name_some(tiny)}: less than {energy_text(LEAST_WH_A_DAY)} on every day; if a file "
+            "is in kWh or kW, convert it to the unit of the others"
         )
     return ""
 

@@ -66,6 +66,11 @@ def test_wh_declared_as_kwh_are_reported(warn):
     assert 'profiles.unit = "wh"' in warning
 
 
+def test_one_member_in_kwh_among_others_in_wh_is_named(warn):
+    (warning,) = warn({"load": HOME}, {"load": scale(HOME, 0.001)}, {"load": HOME})
+    assert ("m0" in warning, "m1" in warning) == (False, True)
+
+
 def test_swapped_columns_are_reported_by_member(warn):
     (warning,) = warn({"load": HOME, "pv": SOLAR}, {"load": SOLAR, "pv": HOME})
     assert ("m0" in warning, "m1" in warning) == (False, True)
