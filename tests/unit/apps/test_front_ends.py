@@ -527,7 +527,6 @@ def run_market(user):
         terms.ChangeTerms({"retail": "31"}, first_day),
         ["terms", "retail=31", "--from", first_day, "--json"],
         lambda pages: pages.submit(path, path, retail="31", since=str(first_day)),
-        accept=["retail_without_vat"],
     )
     user.do(
         ChangeAllowances({"per_day": "2.5"}),

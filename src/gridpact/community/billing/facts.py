@@ -15,7 +15,6 @@ from gridpact.community.billing.fees import (
     infer_schedule,
     list_fee_differences,
     list_one_off_fees,
-    restore_keys,
     sum_fees,
 )
 from gridpact.community.billing.issue_log import list_unreplaced, read_closed_bills
@@ -180,10 +179,9 @@ class BillingFacts:
         settings = self.office.settings
         first_day, last_day = settings.days_of(period)
         label = Translator(settings.language).render(self._fee_label)
-        recorded = (self.stored[name].fees for name in sorted(self.stored))
         return PeriodFacts(
             self._first_day if first_day < self._first_day <= last_day else first_day,
-            FeeSchedule(label, self.fees.per_month, restore_keys(self.fees.others, recorded)),
+            FeeSchedule(label, self.fees.per_month, self.fees.others),
             {"": settings.vat} | self._statuses,
             groups=self._groups if any(fee.group for fee in self.fees.others.values()) else {},
         )

@@ -19,12 +19,12 @@ from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from gridpact.community.billing.series import BilledLine
     from gridpact.community.invoicing import Vat
     from gridpact.community.member_types import Member
-    from gridpact.community.tariffs.fees import Fee, FeeCharge
+    from gridpact.community.tariffs.fees import FeeCharge
 
 
 def list_charges(
@@ -48,32 +48,6 @@ def list_one_off_fees(lines: Iterable[BilledLine]) -> set[str]:
         if item.line.one_off_fee:
             counts[item.line.one_off_fee] += item.line.quantity_milli
     return set(+counts)
-
-
-def restore_keys(fees: Mapping[str, Fee], recorded: Iterable[FeeSchedule]) -> dict[str, Fee]:
-    """Return fees under the keys with which they were recorded, so that a new name bills nothing.
-
-    A fee that is billed late continues one that is gone, if both fall on the same members and days.
-    Any other change, such as a new amount, is then a difference from the invoices.
-
-    Args:
-        recorded: the schedules of the invoiced periods, the oldest first.
-    """
-    known = {key: fee for schedule in recorded for key, fee in schedule.others.items()}
-    gone = {key: fee for key, fee in known.items() if key not in fees and fee.is_billed_late}
-    pairs = sorted(
-        (fee.amount != old.amount, fee.text != old.text, key, old_key)
-        for key, fee in fees.items()
-        if key not in known and fee.is_billed_late
-        for old_key, old in gone.items()
-        if (fee.per, fee.role) == (old.per, old.role)
-        if fee.per == "joining" or fee.amount.keys() == old.amount.keys()
-    )
-    old_keys: dict[str, str] = {}
-    for *_, key, old_key in pairs:
-        if old_key not in old_keys.values():
-            old_keys.setdefault(key, old_key)
-    return {old_keys.get(key, key): fee for key, fee in fees.items()}
 
 
 def list_fee_differences(

@@ -143,12 +143,16 @@ def _read_events(
         operator = _get_text(root, "Sender/{*}MessageAddress").upper()
         for point in holders:
             if (row := rows.get(point)) is not None:
-                first, last = _read_span(row)
+                # Each change of the factor begins a new part with the same activation day.
+                part = max(row.findall("{*}MPTimeData"), key=lambda p: _get_text(p, "DateFrom"))
+                first, last = _read_span(part)
                 member, _ = find_holder(holders, point, last or max(first, created.date()))
-                consent_id = _get_text(row, "ConsentId")
-                events.append(
-                    make_event(member, point, consent_id=consent_id, first_day=first, last_day=last)
-                )
+                event = make_event(member, point, first_day=first, last_day=last)
+                if factor := _get_text(part, "ECPartFact"):
+                    day = max(_read_day(part, "DateFrom") or first, created.date())
+                    day = min(day, last or date.max)
+                    event = replace(event, percent=round(float(factor)), percent_day=day)
+                events.append(replace(event, consent_id=_get_text(row, "ConsentId")))
             elif code == FULL_LIST and (eda.operator_id or point[:8]) == operator:
                 member, _ = find_holder(holders, point, created.date())
                 events.append(make_event(member, point))
@@ -174,13 +178,10 @@ def _read_events(
     return Answer(events, [], bool(_get_text(root, "MeteringPoint")))
 
 
-def _read_span(row: Element) -> tuple[date, date | None]:
-    """Return the first and the last day of a point's latest participation."""
-    # Each change of the participation factor begins a new part with the same activation day.
-    parts = row.findall("{*}MPTimeData")
-    latest = max(parts, key=lambda part: _get_text(part, "DateFrom"))
-    first = date.fromisoformat(_get_text(latest, "DateActivate")[:10])
-    last = min(_read_day(latest, name) or date.max for name in ("DateDeactivate", "DateTo"))
+def _read_span(part: Element) -> tuple[date, date | None]:
+    """Return the first and the last day of the participation that ends with a part."""
+    first = date.fromisoformat(_get_text(part, "DateActivate")[:10])
+    last = min(_read_day(part, name) or date.max for name in ("DateDeactivate", "DateTo"))
     return first, None if last >= OPEN_END else last
 
 

@@ -89,7 +89,9 @@ class Event(msgspec.Struct, frozen=True, omit_defaults=True):
     community_id: str = ""
     """The id that a participation list names."""
     percent: int | None = None
-    """The requested participation factor of a change."""
+    """The participation factor that a change requests, or the latest one that a list has."""
+    percent_day: date | None = None
+    """A day on which a listed factor applies."""
     gateway_error: str = ""
     """The reason for which EDA's gateway has rejected this request."""
 

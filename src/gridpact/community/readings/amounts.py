@@ -57,6 +57,8 @@ limit, because snow can stop it.
 """
 PEAK_FACTOR, PEAK_HARMLESS_W = 5, 5_000
 """Power is flagged above both `PEAK_FACTOR` times a high daily peak and `PEAK_HARMLESS_W`."""
+RATING_FACTOR = 2
+"""Factor above a plant's stated power. `PEAK_HARMLESS_W` allows for an unstated home battery."""
 SHIFT_FACTOR, SHIFT_POINTS_MIN = 1.8, 5
 """Factor and minimum number of metering points for the warning that most of them deviate.
 
@@ -244,6 +246,25 @@ def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals
     if not any(amount.usual_consumption_wh or amount.usual_feed_in_wh for amount in amounts):
         note = None
     return Comparison(amounts, [*_find_shift(ratios), *outliers], note)
+
+
+def check_rating(member: Member, power_w: int, new: DayTotals, old: DayTotals) -> Iterator[Message]:
+    """Warn of feed-in that a member's plants and batteries cannot deliver, unless it is known."""
+    limit_w = max(RATING_FACTOR * power_w, power_w + PEAK_HARMLESS_W)
+    for point, direction, days in select_series(member, new):
+        peak_w, day = max((total.peak_w, day) for day, total in days.items())
+        history = old.get((point_id(point), direction), {})
+        # Somebody has confirmed a stored day above the limit, so each further file need not ask.
+        known_w = max((total.peak_w for total in history.values()), default=0)
+        if direction == FEED_IN and known_w <= limit_w < peak_w:
+            yield Message(
+                "{name}: feed-in reaches {peak} kW on {day}, but the member's plants and batteries "
+                "have {rated} kW; check the readings, the unit and the stated power",
+                name=member.name if point == member.name else f"{member.name}, {point}",
+                peak=Decimal(peak_w // 100) / 10,
+                day=day,
+                rated=Decimal(power_w // 100) / 10,
+            )
 
 
 def compare_meters(

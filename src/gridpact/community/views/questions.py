@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.issue_log import read_closed_bills
 from gridpact.community.database.answers import LEAVE, read_answers
 from gridpact.community.findings import Finding, Level
 from gridpact.community.members.directory import read_people
@@ -31,6 +32,7 @@ from gridpact.community.views.readings.devices.replacement import (
     ask_about_differences,
     find_differences,
 )
+from gridpact.community.views.readings.eda import ask_about_points
 from gridpact.community.views.readings.questions import ask_about_totals, ask_about_unknown_messages
 from gridpact.core.text.translation import join_messages, verbatim
 
@@ -69,6 +71,7 @@ def list_plain_questions(office: Office) -> list[Question]:
         *ask_about_devices(office, people),
         *ask_about_differences(office, find_differences(office, people)),
         *ask_about_totals(office, people),
+        *ask_about_points(office, people),
         *ask_about_unknown_messages(office),
         *ask_about_shares(office, people),
         *ask_about_transfers(office),
@@ -104,6 +107,7 @@ def check_questions(office: Office, period: str) -> list[Finding]:
         *ask_about_fuels(office, people),
         *ask_about_differences(office, find_differences(office, people)),
         *ask_about_totals(office, people),
+        *ask_about_points(office, people),
     )
     # A replacement has the values of its period, and `check_facts` names those that differ.
     dated = [] if period in office.issued_periods() else list_timeline_questions(office)
@@ -125,10 +129,21 @@ def apply_answers(office: Office, findings: Iterable[Finding]) -> Iterator[Findi
 
 
 def ask_about_retail_vat(office: Office, findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Turn the unanswered warning about a retail price into a question, before it comes true."""
+    """Turn the unanswered warning about a retail price into a question."""
     for finding in apply_answers(office, findings):
         question = Finding("retail_without_vat", Level.CONFIRM, finding.message)
-        yield finding if finding.level is Level.NOTE else question
+        is_open = finding.code == question.code and finding.level is not Level.NOTE
+        yield question if is_open else finding
+
+
+def ask_before_first_vat(office: Office, findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Apply the answers, and ask about the retail price unless the last invoices had VAT too."""
+    # VAT that was entered in `community.toml` has passed no action that could ask.
+    period = max(office.issued_periods(), key=office.settings.days_of, default="")
+    bills = read_closed_bills(office).get(period, ())
+    invoices = (item for bill in bills for item in bill.documents if item.kind == "invoice")
+    had_vat = any(line.vat.rate_permille for item in invoices for line in item.lines)
+    return (apply_answers if had_vat else ask_about_retail_vat)(office, findings)
 
 
 def _ask_about_lasting_warnings(office: Office) -> Iterator[Question]:

@@ -9,7 +9,7 @@ import pytest
 from tests.support.consortium import key_of
 from tests.support.sepa_office import ADA_IBAN, book_entries, configure
 from tests.support.site_client import connect
-from tests.support.trading_community import admit, day, init, run
+from tests.support.trading_community import acknowledge_net_retail, admit, day, init, run
 from tests.support.trading_invoices import (
     TABLE,
     catch_up,
@@ -49,6 +49,7 @@ def november(tmp_path_factory):
         folder = init(parent, "auction", "--start", day(29), "--term", "wait=1d", *VALIDATORS)
     (folder / "node.json").unlink()
     configure(Office.open(folder), language='"en"', vat='"standard"', fee_per_month=3)
+    acknowledge_net_retail(folder)
     admit(folder, TABLE)
     trade(folder, 30, 12)
     report(folder, 29)

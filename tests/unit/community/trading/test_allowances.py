@@ -14,7 +14,7 @@ from tests.support.community_folder import BEN
 from tests.support.node_runs import advance, at, count_verdicts
 from tests.support.sepa_office import configure
 from tests.support.site_client import connect
-from tests.support.trading_community import admit, day, found, run
+from tests.support.trading_community import acknowledge_net_retail, admit, day, found, run
 from tests.support.trading_invoices import (
     catch_up,
     close_december,
@@ -60,6 +60,7 @@ def build_story(parent):
     """Run November's cycle, and keep a copy of the folder from its trading window."""
     folder = found_stepped_consortium(parent, "auction", *OPTIONS)
     configure(Office.open(folder), language='"en"', vat='"standard"')
+    acknowledge_net_retail(folder)
     admit(folder, TABLE)
     terms = "--set", "per_day=2.5", "--set", "trading_days=1", "--set", "fine=100"
     proposed = show(folder, *terms)

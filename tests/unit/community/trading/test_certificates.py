@@ -13,7 +13,7 @@ import pytest
 from msgspec.structs import replace
 from tests.support.community_folder import BEN
 from tests.support.sepa_office import configure
-from tests.support.trading_community import admit, day, run
+from tests.support.trading_community import acknowledge_net_retail, admit, day, run
 from tests.support.trading_invoices import (
     TABLE,
     close_december,
@@ -138,6 +138,7 @@ def test_a_late_last_day_takes_purchases_back_with_vat_and_without_an_approval(t
     options = "--start", day(28), "--certificates=granular", "--term=wait=6h"
     folder = found_stepped_consortium(tmp_path, "auction", *options)
     configure(Office.open(folder), language='"en"', vat='"standard"')
+    acknowledge_net_retail(folder)
     admit(folder, TABLE)
     instruct(folder, "Ada Moser", "retire_certificates=false", "sell_certificates_above=20")
     instruct(folder, "Ben Kern", "buy_certificates_below=30")

@@ -5,9 +5,13 @@ import json
 import pytest
 from tests.support.document_cases import INVOICE
 from tests.support.questions import apply_after_stop, apply_as_person
-from tests.support.trading_community import TABLE, found, run
+from tests.support.sepa_office import configure
+from tests.support.trading_community import TABLE, day, found, run
+from tests.support.trading_invoices import TABLE as SHORT_TABLE
+from tests.support.trading_invoices import catch_up, report, trade
 
 from gridpact import Community
+from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.settings.edits import SaveSettings
@@ -15,6 +19,7 @@ from gridpact.community.actions.settings.settings_file import read_settings_text
 from gridpact.community.actions.trading.terms import ChangeTerms
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
+from gridpact.community.views.questions import ask_before_first_vat
 
 CODE = "retail_without_vat"
 
@@ -89,3 +94,20 @@ def test_an_answered_warning_stays_quiet(community, tmp_path):
 def test_an_acknowledged_warning_is_a_note(community):
     charge_vat(community, f"acknowledged = {json.dumps([CODE])}")
     assert select(check_close(community)) == [("note", "38.4")]
+
+
+@pytest.mark.parametrize(
+    ("invoiced", "level"), [("standard", "warning"), ("small_business", "confirm")]
+)
+def test_vat_from_the_settings_file_asks_before_its_first_invoice(tmp_path, invoiced, level):
+    office = found(tmp_path, "auction", "--start", day(29), "--term", "wait=1d", table=SHORT_TABLE)
+    folder = configure(office, vat=f'"{invoiced}"').folder
+    trade(folder, 30, 12)
+    report(folder, 29)
+    catch_up(folder, 32, 1)
+    codes = {item.code for item in Community(folder).plan(ClosePeriod("2026-11")).questions}
+    assert (CODE in codes) == (invoiced == "standard")
+    apply_as_person(folder, ClosePeriod("2026-11"), *codes)
+    office = configure(Office.open(folder), vat='"standard"')
+    findings = ask_before_first_vat(office, get_mode(office).check_prices())
+    assert select(findings) == [(level, "38.4")]

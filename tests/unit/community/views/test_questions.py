@@ -293,23 +293,32 @@ def test_an_unused_joining_date_is_asked_about(tmp_path, header, cells, fields):
 
 
 @pytest.mark.parametrize(
-    ("per", "renamed", "cents"),
+    ("per", "new", "asks", "cents"),
     [
-        ("once", "{2026-11-01 = 15}", []),
-        ("joining", "{2020-01-01 = 15, 2027-01-01 = 20}", []),
-        ("once", "{2026-12-01 = 15}", [1500, 1500]),  # Another day makes it another fee.
+        ("once", ("beitrag", "Entry", "{2026-11-01 = 15}"), True, [1500, 1500]),
+        ("once", ("entry", "Beitrag", "{2026-11-01 = 15}"), False, []),
+        ("once", ("roof", "Roof", "{2026-11-01 = 15}"), True, [1500, 1500]),
+        ("once", ("roof", "Roof", "{2026-12-01 = 15}"), False, [1500, 1500]),
+        ("joining", ("meter", "Meter", "{2020-01-01 = 20}"), True, [2000, 2000]),
+        ("joining", ("meter", "Meter", "{2027-01-01 = 20}"), False, []),
     ],
 )
-def test_a_renamed_fee_is_not_billed_again(office, per, renamed, cents):
+def test_a_fee_in_the_place_of_a_billed_one_is_not_guessed(office, per, new, asks, cents):
     amount = "{2026-11-01 = 15}" if per == "once" else "{2020-01-01 = 15}"
-    fee = '[fees.{}]\ntext = "{}"\nper = "{}"\namount = {}'
-    old = fee.format("entry", "Entry", per, amount)
+    fee = f'[fees.{{}}]\ntext = "{{}}"\nper = "{per}"\namount = {{}}'
+    old = fee.format("entry", "Entry", amount)
     office = edit_settings(office, old)
     import_table(office, "ab", "2026-11-01", "2026-11-01")
     month(office)
     assert sum(bool(line.one_off_fee) for d in close_period(office, NOVEMBER) for line in d.lines)
-    office = replace_setting(office, old, fee.format("beitrag", "Beitrag", per, renamed))
-    assert bool(Community(office.folder).list_questions()) == bool(cents)
+    office = replace_setting(office, old, fee.format(*new))
+    questions = [(item.code, item.level) for item in check_questions(office, "2026-12")]
+    assert (("one_off_fee_replaced", "confirm") in questions) == asks
+    if new[0] == "entry":
+        assert Community(office.folder).list_questions() == []
+    if asks:
+        leave(office, f"fee:{new[0]}:replaces:entry")
+    assert list_ids(office) == []
     days = (date(2026, 12, day) for day in range(1, 32))
     take(office, days_file(office.folder.parent / "december.csv", days))
     lines = [line for document in close_period(office, "2026-12") for line in document.lines]

@@ -56,7 +56,7 @@ from gridpact.community.trading.terms import warn_of_low_prices
 from gridpact.community.trading.unconfirmed_days import check_billed_days, check_released_days
 from gridpact.community.views.backups.office_copy import check_copied, read_status, require_copied
 from gridpact.community.views.billing.checks import STATEMENT_CODES, check_drafts
-from gridpact.community.views.questions import apply_answers, check_questions
+from gridpact.community.views.questions import ask_before_first_vat, check_questions
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.energy.tables.calendar import days_between
@@ -99,7 +99,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         require_unused_numbers(office, bills)
         documents = [document for bill in bills for document in bill.documents]
         findings = [
-            *apply_answers(office, self._check(office, documents)),
+            *ask_before_first_vat(office, self._check(office, documents)),
             *check_drafts(office, self.period, bills, today),
             *check_corrected_drafts(office, self.period, bills),
             *check_missing_replacements(office, bills),

@@ -1,12 +1,14 @@
-"""The questions about fees: a billed one-off fee with a new date, and groups that do not match."""
+"""The questions about fees: a billed fee with a new date or name, and groups that do not match."""
 
 from __future__ import annotations
 
 from collections import Counter
 from datetime import date
+from itertools import product
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing.agreed_fees import get_billed_fees
+from gridpact.community.billing.fees import list_one_off_fees
 from gridpact.community.billing.series import Series
 from gridpact.community.findings import Finding, Level
 from gridpact.community.modes.lookup import get_mode
@@ -25,16 +27,14 @@ if TYPE_CHECKING:
 
 
 def ask_about_fees(office: Office) -> Iterator[Question]:
-    """Yield a question for each fee that its new date makes look due, but that nobody pays twice.
-
-    This happens when last year's membership fee is moved on by a year.
-    """
-    fees = {key: fee for key, fee in get_billed_fees(office).others.items() if fee.per == "once"}
-    if not fees:
+    """Yield a question for each billed fee with a new name or date, such as next year's."""
+    fees = get_billed_fees(office).others
+    if not any(fee.per in {"once", "joining"} for fee in fees.values()):
         return
     facts = get_mode(office).read_facts()
+    yield from _ask_about_replaced_fees(facts)
     for key, fee in fees.items():
-        if not (billed_days := _list_other_days(facts, key, fee)):
+        if fee.per != "once" or not (billed_days := _list_other_days(facts, key, fee)):
             continue
         day = min(fee.amount)
         text = Message(
@@ -49,6 +49,31 @@ def ask_about_fees(office: Office) -> Iterator[Question]:
         )
         finding = Finding("one_off_fee_moved", Level.CONFIRM, text)
         yield Question(f"fee:{key}", finding, day.isoformat(), first_day=day)
+
+
+def _ask_about_replaced_fees(facts: BillingFacts) -> Iterator[Question]:
+    """Yield a question for each fee that members owe for the day of a billed one that is gone."""
+    late = {key: fee for key, fee in facts.fees.others.items() if fee.is_billed_late}
+    first_days: dict[tuple[str, str], date] = {}
+    for member, person in facts.people.items():
+        lines = [i for i in facts.one_off_lines.get(Series(member, "invoice"), ()) if i.is_valid]
+        billed = list_one_off_fees(lines)
+        gone = {key for key in billed if key.partition("/")[0] not in facts.fees.others}
+        for charge, item in product(charge_one_off(person.member, late) if gone else (), lines):
+            is_due = charge.price_micro and charge.one_off_fee not in billed
+            if is_due and item.line.one_off_fee in gone and item.first_day == charge.day:
+                pair = charge.one_off_fee, str(item.line.one_off_fee)
+                first_days[pair] = min(charge.day, first_days.get(pair, date.max))
+    for (key, old_key), day in sorted(first_days.items()):
+        text = Message(
+            "The fee “{fee}” will also be billed to members who were billed [fees.{old_key}], "
+            "which is gone from the settings. If it is the same fee, name its table "
+            "[fees.{old_key}] again.",
+            fee=late[key].text,
+            old_key=old_key,
+        )
+        finding = Finding("one_off_fee_replaced", Level.CONFIRM, text)
+        yield Question(f"fee:{key}:replaces:{old_key}", finding, first_day=day)
 
 
 def ask_about_groups(office: Office, members: Sequence[Member]) -> Iterator[Question]:

@@ -16,6 +16,8 @@ from gridpact.community.eda.events import (
     read_events,
 )
 from gridpact.community.findings import Finding, Level
+from gridpact.community.question_types import Question
+from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -70,6 +72,39 @@ def check_points(office: Office, people: Sequence[Person]) -> list[Finding]:
         )
         findings.append(Finding(code, Level.WARNING, text))
     return [*findings, *_check_other_requests(office, members.keys())]
+
+
+def ask_about_points(office: Office, people: Sequence[Person]) -> Iterator[Question]:
+    """Yield a question for each point that the next invoices would bill against the operator."""
+    members, start = {person.id: person.member for person in people}, first_unbilled_day(office)
+    days = [day for day in office.entries.list_days("energy") if day >= start]
+    for (member_id, point), event in read_point_states(office, people).items():
+        holdings = [item for item in members[member_id].holdings if item.point == point]
+        disputed = [(day, h.percent) for h in holdings for day in days if _disputes(event, h, day)]
+        if disputed and event.code in {*LISTS, *ENDINGS}:
+            day, percent = min(disputed)
+            text = Message(
+                "{name}, {point}: {state}. But the member table bills {day} with a factor of "
+                "{percent} %. Edit the member.",
+                name=members[member_id].name,
+                point=point,
+                state=event.describe(),
+                day=day,
+                percent=percent,
+            )
+            value = f"{event.first_day} {event.last_day} {event.percent} {percent}"
+            finding = Finding("eda_differs", Level.CONFIRM, text)
+            yield Question(f"eda:{member_id}:{point}", finding, value, member_id, first_day=day)
+
+
+def _disputes(event: Event, row: Holding, day: date) -> bool:
+    """Return whether a row of the table bills a day that the operator has not, or not so."""
+    # Other rows may be an earlier participation, or have a factor that changed after the list.
+    is_early = day < (event.first_day or date.min) <= row.last_day
+    is_listed = event.percent_day and row.first_day <= event.percent_day <= row.last_day
+    is_outside = is_early or day > (event.last_day or date.max)
+    differs = is_outside or bool(is_listed and row.percent != event.percent)
+    return differs and row.first_day <= day <= row.last_day
 
 
 def _check_other_requests(office: Office, member_ids: Collection[str]) -> Iterator[Finding]:

@@ -163,8 +163,9 @@ def make_iban(number: int) -> str:
 def write_terms(settings: Path, terms: Terms) -> None:
     """Enter the sender, the community's VAT status and the fees in `community.toml`."""
     text = add_sender(settings.read_text("utf-8")).partition("\n[fees.meter]")[0]
+    vat = f'acknowledged = ["retail_without_vat"]\nvat = "{terms.community_status}"'
     for pattern, line in (
-        ("vat = .*", f'vat = "{terms.community_status}"'),
+        ("(acknowledged = .*\n)?vat = .*", vat),
         ("tax_number = .*", 'vat_id = "ATU12345675"'),
         ("fee_per_month = .*", f"fee_per_month = {_format_rates(terms.monthly_fee)}"),
     ):

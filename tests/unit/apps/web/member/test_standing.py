@@ -8,7 +8,7 @@ import lxml.html
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.sepa_office import configure
-from tests.support.trading_community import admit, day, day_file, found, run
+from tests.support.trading_community import acknowledge_net_retail, admit, day, day_file, found, run
 from tests.support.trading_invoices import (
     find_pdf,
     list_documents,
@@ -53,6 +53,7 @@ def found_market(parent, market):
     options = "--start", day(29 if is_bilateral else 30), "--term", "wait=2h", *MARKETS[market]
     office = found(parent, market, *options, table=TABLE)
     configure(office, language='"en"', vat='"standard"')
+    acknowledge_net_retail(office.folder)
     if is_bilateral:
         deliver(office.folder, 29, 2.0)
     deliver(office.folder, 30, 0.1)
@@ -169,6 +170,7 @@ def test_a_late_last_day_refunds_damages_and_fees_without_an_approval(tmp_path):
     options = "--start", day(29), "--term", "wait=2h", "--rule", "handling_fee=0.10"
     folder = found_stepped_consortium(tmp_path, "bilateral", *options)
     configure(Office.open(folder), language='"en"', vat='"standard"')
+    acknowledge_net_retail(folder)
     admit(folder, TABLE)
     deliver(folder, 29, 2.0)
     deliver(folder, 30, 0.1)

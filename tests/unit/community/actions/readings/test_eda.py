@@ -7,13 +7,15 @@ from xml.etree.ElementTree import fromstring
 
 import pytest
 from tests.support.clock import move_clock
-from tests.support.community_folder import ADA, BEN, BOOKED, SUN, TABLE, join
+from tests.support.community_folder import ADA, BEN, BOOKED, SUN, TABLE, join, month
 from tests.support.mail_server import PASSWORD, USER, MailServer, Session
 from tests.support.mailbox_cases import COMMUNITY_ID, PARTICIPANT, set_eda, set_table
+from tests.support.questions import apply_after_stop
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
 
 from gridpact import Community
+from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.mail.mailbox import PASSWORD_VARIABLE
 from gridpact.community.actions.members.edits import EraseMember
 from gridpact.community.actions.readings.eda import SendEdaRequest
@@ -413,3 +415,38 @@ def test_each_community_id_has_its_own_list_and_requests(community, server):
     options = "--from", LATER, "--community-id", SECOND_ID, "--yes"
     assert call("community", "eda", "register", community.folder, ADA, *options).code == 0
     assert read_sent(server)[1]["ECID"] == SECOND_ID
+
+
+@pytest.mark.parametrize(
+    ("first_day", "last_day", "factor", "asks"),
+    [
+        ("2026-11-01", "9999-12-31", 100, False),
+        ("2019-05-01", "2026-11-30", 100, False),
+        ("2026-11-10", "9999-12-31", 100, True),
+        ("2019-05-01", "2026-11-20", 100, True),
+        ("2019-05-01", "9999-12-31", 40, True),
+    ],
+)
+def test_a_list_that_disputes_billed_days_stops_the_invoices(
+    office, community, first_day, last_day, factor, asks
+):
+    month(office)
+    message = write_list("SENDEN_ECP", ADA, SUN).replace("9999-12-31", last_day, 1)
+    part = f"<ECPartFact>{factor}</ECPartFact><DateActivate>{first_day}"
+    receive(community, message.replace("<DateActivate>2019-05-01", part, 1))
+    assert len(community.list_questions()) == asks
+    if asks:
+        apply_after_stop(community.folder, ClosePeriod("2026-11"), "eda_differs")
+    else:
+        community.apply(ClosePeriod("2026-11"))
+    assert community.list_questions() == []
+
+
+def test_a_factor_that_changes_after_the_list_raises_no_question(office, community):
+    rows = f"Ada Moser;{ADA};Verbrauch;40;;2026-11-09\nAda Moser;{ADA};Verbrauch;70;2026-11-10;\n"
+    head = "Name;Zählpunkt;Richtung;Teilnahmefaktor;von;bis\n"
+    join(office, f"{head}{rows}Sun GmbH;{SUN};Erzeugung;100;;\n")
+    month(office)
+    part = "<ECPartFact>40</ECPartFact><DateActivate>"
+    receive(community, write_list("SENDEN_ECP", ADA, SUN).replace("<DateActivate>", part, 1))
+    assert (get_state(community).percent, community.list_questions()) == (40, [])

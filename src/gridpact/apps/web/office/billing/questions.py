@@ -61,6 +61,16 @@ _REMEDIES = {
         Message("Edit the settings file"),
         f"{_SETTINGS}/file",
     ),
+    "one_off_fee_replaced": (
+        Message("A fee may be billed twice"),
+        Message("Edit the settings file"),
+        f"{_SETTINGS}/file",
+    ),
+    "eda_differs": (
+        Message("The grid operator contradicts the member table"),
+        Message("Show members"),
+        "/office/members",
+    ),
     "retail_without_vat": (
         Message("A market's retail price is without VAT"),
         Message("Review prices"),

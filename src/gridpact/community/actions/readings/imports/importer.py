@@ -34,6 +34,7 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.amounts import (
     Comparison,
+    check_rating,
     compare_amounts,
     sum_ledger,
     sum_updates,
@@ -339,9 +340,15 @@ class _Planner:
         # Messages state when they were created, so only a table can be older without showing it.
         has_tables = not all(file_format.delivery for file_format in plan.formats)
         replacements = describe_replacements(office, self.people, energies, updates.replaced_parts)
+        comparison = compare_amounts(self.members, totals, history)
+        sites = get_mode(office).read_sites(self.people)
+        for person in self.people:
+            if (site := sites[person.id]).plant_w:
+                rated_w = site.plant_w + (site.battery_w or 0)
+                comparison.outliers.extend(check_rating(person.member, rated_w, totals, history))
         return plan._replace(
             totals=totals,
-            comparison=compare_amounts(self.members, totals, history),
+            comparison=comparison,
             shapes=check_shapes(self.members, totals, history, parts),
             unknown_age=list(describe_unknown_age(office, self.members, plan.formats, energies)),
             replacements=list(replacements) if has_tables else [],
