@@ -24,10 +24,7 @@ MEMORY_BYTES_MIN = 240_000_000
 MEMORY_PER_BYTE = 20
 """Memory that a workbook may use for each unpacked byte, between those two bounds."""
 UNSTATED_BYTES_MAX = 90_000_000
-"""Unpacked size of the XLSX sheets that state no range, whose cells only reading can count."""
-UNSTATED_MEMORY_BYTES_MAX = 750_000_000
-"""Memory for a workbook of such sheets. It is too little for `WORKBOOK_CELLS_MAX` empty cells, so
-the library fails before it fills them."""
+"""Unpacked size of the XLSX sheets that state no range, which must be searched for it."""
 LINE_BYTES_MAX = 4_000_000
 ARCHIVE_FILES_MAX = 50_000
 """Files in a ZIP archive, which may be a workbook."""

@@ -305,8 +305,15 @@ def test_archive_that_is_not_a_workbook_is_named(tmp_path):
         open_table(tmp_path / "m.zip")
 
 
+def add_picture(path):
+    """Make a workbook large enough for its size to be checked before it is read."""
+    with zipfile.ZipFile(path, "a", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("xl/media/image1.bmp", bytes(13_000_000))
+
+
 def test_only_sheets_without_a_range_have_the_lower_size_limit(tmp_path, monkeypatch):
     path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
+    add_picture(path)
     with monkeypatch.context() as patch:
         patch.setattr(limits, "UNSTATED_BYTES_MAX", 100)
         assert read_values(open_table(path)) == ["1", "2"]
@@ -315,13 +322,19 @@ def test_only_sheets_without_a_range_have_the_lower_size_limit(tmp_path, monkeyp
     assert read_values(open_table(path)) == ["1", "2"]
 
 
-def test_workbook_without_a_range_gets_too_little_memory_for_distant_cells(tmp_path):
+@pytest.mark.parametrize(
+    "rows",
+    [
+        b'<row r="1000000"><c r="Z1000000"><v>1</v></c></row>',
+        b'<row r="9"><c r="XFD9"><v>1</v></c></row><row r="2000"><c r="A2000"><v>1</v></c></row>',
+    ],
+)
+def test_distant_cell_in_a_sheet_without_a_range_is_refused_unread(tmp_path, monkeypatch, rows):
     path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
-    row = b'<row r="1000000"><c r="X1000000"><v>1</v></c></row>'  # just under the limit of cells
-    replace_in_part(path, "xl/worksheets/sheet1.xml", b"</sheetData>", row + b"</sheetData>")
+    replace_in_part(path, "xl/worksheets/sheet1.xml", b"</sheetData>", rows + b"</sheetData>")
     remove_range(path)
-    with zipfile.ZipFile(path, "a", zipfile.ZIP_DEFLATED) as archive:
-        archive.writestr("xl/media/image1.bmp", bytes(150_000_000))
+    add_picture(path)
+    monkeypatch.setattr("gridpact.energy.tables.sheet_process.convert_in_child", None)
     assert_too_large(path)
 
 
