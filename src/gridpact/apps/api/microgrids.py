@@ -91,7 +91,7 @@ def clear_window(
 
     problems = _check_weights(weights)
     try:
-        scenario = _read_scenario(data)
+        scenario, own_ids = _read_scenario(data)
         terms, bids = first_window(scenario)
     except InputError as error:
         raise InputError([*problems, *error.problems]) from None
@@ -99,10 +99,15 @@ def clear_window(
         raise InputError(problems)
     ids = [member.participant_id for member in scenario.members]
     cleared = clear_microgrids(terms, bids, _order_weights(weights, ids))
-    return {"members": tabulate_members(ids, cleared), "periods": tabulate_periods(ids, cleared)}
+    shown_ids = own_ids or ids
+    return {
+        "members": tabulate_members(shown_ids, cleared),
+        "periods": tabulate_periods(shown_ids, cleared),
+    }
 
 
-def _read_scenario(data: Any) -> Scenario:
+def _read_scenario(data: Any) -> tuple[Scenario, Sequence[str | int] | None]:
+    """Return the scenario, and for a window also its ids in their own type and spelling."""
     from gridpact.apps.api.runs import choose_scenario
     from gridpact.markets.microgrid.io.days import build_scenario
     from gridpact.markets.microgrid.io.window import convert_window
@@ -115,8 +120,13 @@ def _read_scenario(data: Any) -> Scenario:
         raise InputError([Problem("data", message)])
     check_types(data=(data, PATH | Mapping))
     if isinstance(data, Mapping) and not _WINDOW_KEYS.isdisjoint(data):
-        return build_scenario(convert_window(data, "window"), "window")
-    return choose_scenario(data, days=None, seed=None, market="microgrid")
+        window = convert_window(data, "window")
+    elif not isinstance(data, Mapping) and Path(data).suffix == ".json":
+        window = load_microgrids(data)
+    else:
+        return choose_scenario(data, days=None, seed=None, market="microgrid"), None
+    ids = list(map(int, window.ids)) if window.has_integer_ids else window.ids
+    return build_scenario(window, "window"), ids
 
 
 def _check_weights(weights: Any) -> list[Problem]:

@@ -12,6 +12,7 @@ import numpy as np
 import pandas as pd
 import polars as pl
 import pytest
+from msgspec.structs import replace
 from polars.testing import assert_frame_equal
 from typer.testing import CliRunner
 
@@ -20,6 +21,8 @@ from gridpact.apps.api.markets import clear
 from gridpact.apps.cli.markets.clear import clear as command
 from gridpact.core.errors import InputError, SettingWarning
 from gridpact.core.registry import BUILT_IN_ORDER_BOOKS
+from gridpact.markets.microgrid.solver import solve_together
+from gridpact.markets.microgrid.solver.model import programme_of
 from gridpact.markets.pay_as_bid.matching import match as match_as_bid
 
 WINDOW = Path(gridpact.__file__).parent / "data" / "microgrids" / "aeps22.json"
@@ -349,6 +352,24 @@ def test_a_free_network_carries_only_the_missing_energy() -> None:
     members = clear("microgrid", hour)["members"]
     assert members["bought_kwh"].to_list() == pytest.approx([0, 2, 0, 0, 0], abs=1e-6)
     assert members["gain"].sum() == pytest.approx(0.4)
+
+
+@pytest.mark.parametrize("ids", [[10, 9], list(np.array([10, 9])), ["10", "9"], ["Mill", "farm"]])
+def test_microgrid_ids_keep_their_type_and_spelling(ids: list[Any]) -> None:
+    hour = build_hour(a=(100, 0), b=(0, 100))
+    for microgrid, name in zip(hour["microgrids"], ids, strict=True):
+        microgrid["id"] = name
+    tables = clear("microgrid", hour, weights=dict(zip(ids, [3, 1], strict=True)))
+    assert [table["participant"].to_list() for table in tables.values()] == [ids, ids]
+    assert tables["members"]["gain"].to_list() == pytest.approx([15, 5])
+
+
+def test_a_free_network_costs_as_much_as_the_general_model() -> None:
+    window = gridpact.load_microgrids("aeps22")
+    terms = replace(window.terms, fee_per_side_micro_per_kwh=0)
+    together = gridpact.clear_microgrids(terms, window.bids).together
+    assert together.cost == pytest.approx(solve_together(programme_of(terms, window.bids)).cost)
+    assert together.plan_kwh.min() >= 0
 
 
 def test_a_misspelt_device_does_not_count_as_absent() -> None:

@@ -55,6 +55,8 @@ class MicrogridWindow:
     ids: tuple[str, ...]
     terms: MicrogridTerms
     bids: tuple[MicrogridBid, ...]
+    has_integer_ids: bool = False
+    """Whether all ids were written as integers."""
 
 
 def load_microgrids(path: Path) -> MicrogridWindow:
@@ -157,7 +159,11 @@ class _Reader:
             costs = (compute_highest_cost(bid.shortage_micro_per_kwh, bid.turbine) for bid in bids)
             end = derive_default_price([*retail, feed_in, *costs])
         terms = MicrogridTerms(retail, [feed_in] * periods, fee, end)
-        return MicrogridWindow(tuple(ids), terms, tuple(bids))
+        given = (entry.get("id") for entry in listed if isinstance(entry, dict))
+        are_integers = all(
+            isinstance(x, Decimal) and _is_plain(x) and x.same_quantum(1) for x in given
+        )
+        return MicrogridWindow(tuple(ids), terms, tuple(bids), are_integers)
 
     def add_defaults(self, where: str, table: dict[str, Any], periods: int) -> dict[str, Any]:
         """Add zeros for the devices and series that a microgrid lacks, unless a key is misspelt."""
@@ -294,6 +300,11 @@ class _Reader:
             self.note(where, f"must be a list of 1..{PERIODS_MAX} numbers, one per period")
             return []
         low = -QUANTITY_MAX if signed else 0
+        if all(isinstance(value, Decimal) and _is_plain(value) for value in values):
+            top, bottom = factor.as_integer_ratio()
+            wholes = [whole_from_decimal(value, top, bottom) for value in values]
+            if low <= min(wholes) and max(wholes) <= QUANTITY_MAX:
+                return wholes
         return [
             self.to_integer(f"{where}[{index}]", value, factor, low, QUANTITY_MAX)
             for index, value in enumerate(values)

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from gridpact.markets.microgrid.solver import MicrogridClearing
 
 
-def tabulate_members(ids: Sequence[str], cleared: MicrogridClearing) -> pl.DataFrame:
+def tabulate_members(ids: Sequence[str | int], cleared: MicrogridClearing) -> pl.DataFrame:
     """Return each microgrid's totals of the window, with money in currency."""
     net_kwh = cleared.together.net_sales_kwh
     return pl.DataFrame(
@@ -29,7 +29,7 @@ def tabulate_members(ids: Sequence[str], cleared: MicrogridClearing) -> pl.DataF
     )
 
 
-def tabulate_periods(ids: Sequence[str], cleared: MicrogridClearing) -> pl.DataFrame:
+def tabulate_periods(ids: Sequence[str | int], cleared: MicrogridClearing) -> pl.DataFrame:
     """Return one row per microgrid and period, with money in currency."""
     periods = cleared.transfers.shape[1]
     return pl.DataFrame(

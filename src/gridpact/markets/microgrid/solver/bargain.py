@@ -18,7 +18,12 @@ from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms
 from gridpact.markets.microgrid.solver.model import programme_of
 from gridpact.markets.microgrid.solver.prices import pair_prices, proportional_flows
 from gridpact.markets.microgrid.solver.solution import Solution, scales
-from gridpact.markets.microgrid.solver.solve import minimise_trade, solve_alone, solve_together
+from gridpact.markets.microgrid.solver.solve import (
+    minimise_trade,
+    solve_alone,
+    solve_together,
+    solve_without_fee,
+)
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -121,12 +126,14 @@ def clear_microgrids(
     """
     shares = _shares(weights, len(bids))
     programme = programme_of(terms, bids)
-    apart, together = solve_alone(programme), solve_together(programme)
+    has_fee = terms.fee_per_side_micro_per_kwh != 0
+    apart = solve_alone(programme)
+    together = solve_together(programme) if has_fee else solve_without_fee(programme)
     surplus = apart.cost - together.cost
     price, energy = scales(programme)
     if surplus <= apart.slack + together.slack + SURPLUS_MIN * price * energy:
         surplus, together = 0.0, apart
-    elif terms.fee_per_side_micro_per_kwh == 0:  # A fee already rules out trade that saves nothing.
+    elif not has_fee:  # A fee already rules out trade that saves nothing.
         together = minimise_trade(programme, together)
     saved = apart.costs - together.costs
     return MicrogridClearing(

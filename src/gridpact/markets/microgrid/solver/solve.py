@@ -47,6 +47,16 @@ def solve_together(programme: Programme) -> Solution:
     return _cancel_opposite_flows(programme, _solve_with_fallback(programme))
 
 
+def solve_without_fee(programme: Programme) -> Solution:
+    """Solve as `solve_together` does, but faster: without a fee, a purchase is a negative sale."""
+    lower, upper = programme.lower.copy(), programme.upper.copy()
+    lower[..., Column.SELL] = -upper[..., Column.PURCHASE]
+    upper[..., Column.PURCHASE] = 0.0
+    # Cancelling the negative sale against a purchase of 0 turns it into a purchase.
+    solution = _solve_with_fallback(replace(programme, lower=lower, upper=upper))
+    return _cancel_opposite_flows(programme, solution)
+
+
 def solve_alone(programme: Programme) -> Solution:
     """Find each microgrid's least-cost plan without trade: the disagreement point.
 
