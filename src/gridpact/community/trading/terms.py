@@ -130,8 +130,9 @@ def change_terms(
     if not problems and changes.keys() & {*PRICE_FIELDS, "time_of_day"}:
         problems += list(_check_price_band(terms)) or _check_window_bands(terms, market)
     if not problems:
-        texts = list_terms_problems(terms, market, MECHANISMS[market.mechanism])
-        problems = [Problem("terms", _use_own_names(text)) for text in texts]
+        names = [f"{key} (in seconds)" for key in ("opening", "gate", "clearing")]
+        texts = list_terms_problems(terms, market, MECHANISMS[market.mechanism], names)
+        problems = [Problem("terms", text) for text in texts]
     if problems:
         raise InputError(problems)
     return terms
@@ -301,13 +302,6 @@ def _parse_duration_s(text: str) -> int:
     if match is None or (seconds := int(match[1]) * _UNITS_S[match[2]]) > _DURATION_MAX_S:
         raise ValueError("invalid duration; give up to 31 days, such as 3d, 12h, 15min or 30s")
     return seconds
-
-
-def _use_own_names(text: str) -> str:
-    """Replace the ledger's field names in a message by those that the commands take."""
-    for key, field in _DURATIONS.items():
-        text = re.sub(rf"\b{field}\b", f"{key} (in seconds)", text)
-    return text
 
 
 def format_terms(terms: MarketTerms, market: Market | None = None) -> dict[str, str]:

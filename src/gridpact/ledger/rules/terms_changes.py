@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from gridpact.core.codec import Natural, Wire
 from gridpact.core.model import Phase, Verdict
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
@@ -52,8 +54,13 @@ def build_default_timetable(
     )
 
 
-def list_terms_problems(terms: MarketTerms, market: Market, mechanism: Mechanism) -> list[str]:
-    """Return the reasons why terms do not suit a market, each with its remedy."""
+def list_terms_problems(
+    terms: MarketTerms,
+    market: Market,
+    mechanism: Mechanism,
+    names: Sequence[str] = ("open_s", "gate_s", "clearing_s"),
+) -> list[str]:
+    """Return why terms do not suit a market, with remedies and the caller's `names` of fields."""
     problems = []
     if not is_billing_day(terms.first_day):
         problems.append(f"first_day is {terms.first_day}, which is not a date; correct it")
@@ -68,31 +75,36 @@ def list_terms_problems(terms: MarketTerms, market: Market, mechanism: Mechanism
     if terms.extension.grid_mg_per_kwh is not None and market.carbon is None:
         problems.append("the market does not account for carbon; leave out the grid's factor")
     if terms.timetable is not None:
-        problems += _list_timetable_problems(terms.timetable, market, mechanism)
+        problems += _list_timetable_problems(terms.timetable, market, mechanism, names)
     return problems
 
 
-def _list_timetable_problems(times: Timetable, market: Market, mechanism: Mechanism) -> list[str]:
+def _list_timetable_problems(
+    times: Timetable, market: Market, mechanism: Mechanism, names: Sequence[str]
+) -> list[str]:
+    opening, gate, clearing = names
     problems = []
     steps = mechanism.steps(market)
     if (Phase.CLOSED, Phase.REVEALED) in steps:
         problems.append("a timetable has no window for sealed orders; set sealed_deposit_nano to 0")
     if times.open_s <= times.gate_s:
-        problems.append(f"open_s is {times.open_s}; it must exceed gate_s, which is {times.gate_s}")
+        problems.append(
+            f"{opening} is {times.open_s}; it must exceed {gate}, which is {times.gate_s}"
+        )
     if (Phase.CLOSED, Phase.CLEARED) in steps and times.gate_s <= times.clearing_s:
         problems.append(
-            f"gate_s is {times.gate_s}, so every slot would lapse; it must exceed clearing_s, "
+            f"{gate} is {times.gate_s}, so every slot would lapse; it must exceed {clearing}, "
             f"which is {times.clearing_s}"
         )
     # Each gate closure restarts the day's clearing window, which must end before the next one.
     if not times.day_ahead and 2 * times.clearing_s > market.slot_length_s:
         problems.append(
-            f"clearing_s is {times.clearing_s}; lower it to half a slot, "
+            f"{clearing} is {times.clearing_s}; lower it to half a slot, "
             f"{market.slot_length_s // 2}, or set day_ahead to 1"
         )
     if mechanism.needs_clearing_window and not times.clearing_s:
         problems.append(
-            f"clearing_s is 0, but {mechanism.name} needs time after the gate; raise it"
+            f"{clearing} is 0, but {mechanism.name} needs time after the gate; raise it"
         )
     if mechanism.clears_whole_days and not times.day_ahead:
         problems.append(f"day_ahead is 0, but {mechanism.name} clears whole days; set it to 1")

@@ -6,7 +6,6 @@ is consistent and fits the days of the run, and its problems are mapped back to 
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -56,8 +55,6 @@ BATTERY_KEYS = {
 }
 """Integer keys of a battery, with their ranges; the first two are required."""
 REQUIRED = ("capacity_wh", "charge_w")
-_INSTANTS = re.compile(r"(?:windows|stays)(?:\[\d+\])?\.?")
-"""Matches `windows[i]` or `stays[i]` in an error path; the file has one pattern for all days."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -261,7 +258,8 @@ def _check(table: TableReader, name: str, home: Home, run: RunDays) -> None:
     if not table.is_valid:
         return
     for problem in home_problems(home, run.slots):
-        location = problem.where.removeprefix(f": {name}").removeprefix(".")
-        key = (_INSTANTS.sub("", location) or "to") if location else "name"
+        key = problem.where.removeprefix(f": {name}").rpartition(".")[2] or "name"
+        if key.startswith(("windows", "stays")):  # The file has one pattern for all days.
+            key = "to"
         if not table.faulty(key):
             table.problem(key, problem.message)
