@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     import polars as pl
 
 
@@ -18,3 +20,5 @@ class NamedFrame:
     sha256: str
     """Hash of the table as CSV text, which does not depend on its layout in memory."""
     frame: pl.DataFrame = field(compare=False, repr=False)
+    labels: Sequence[object] = field(compare=False, repr=False)
+    """Each row's label in a pandas index, or else its position."""

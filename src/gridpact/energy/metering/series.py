@@ -227,7 +227,8 @@ def _read_table(
     Args:
         names: the name in this file of each series that it may have.
     """
-    problems, zone = ProblemLog(table.path.name, table.row_term), parse_zone(source.time_zone)
+    problems = ProblemLog(table.path.name, table.row_term, table.row_labels)
+    zone = parse_zone(source.time_zone)
     if source.layout is ProfileLayout.AUSGRID:
         layout, absent = lay_out_ausgrid(table, zone, list(names.values()), problems)
     else:

@@ -61,8 +61,8 @@ class PriceRow(NamedTuple):
     end_s: int
     value: int
     """The price in the file's unit, as a multiple of 1 / `fixed_point.ONE`."""
-    file: str
     line: int
+    where: str
 
 
 class Prices(NamedTuple):
@@ -126,7 +126,8 @@ def _read_file(path: Path | NamedFrame, form: PriceFormat) -> Prices:
         elif end_s <= start_s:
             columns.skip(row, "the end is no time after the start; correct it")
         else:
-            rows.append(PriceRow(start_s, end_s, value, path.name, columns.lines[row]))
+            line = columns.lines[row]
+            rows.append(PriceRow(start_s, end_s, value, line, columns.locate(line)))
     if not rows:
         raise columns.reject_rows(f"has no usable price in {shown(name)}; choose another column")
     return Prices(rows, unit, columns.build_notes(starts_s))
@@ -188,8 +189,8 @@ def _drop_overlaps(rows: Sequence[PriceRow]) -> tuple[list[PriceRow], list[tuple
         if row.start_s < latest.end_s:
             dropped |= {latest, row}
             fault = (
-                f"{row.file}:{row.line}: has a second price for {utc_text(row.start_s)}, beside "
-                f"{latest.file}:{latest.line}; correct the time of one row, or remove it"
+                f"{row.where}: has a second price for {utc_text(row.start_s)}, beside "
+                f"{latest.where}; correct the time of one row, or remove it"
             )
             faults.append((row.start_s, fault))
         if row.end_s > latest.end_s:

@@ -61,6 +61,14 @@ class Columns:
     """The fault of each skipped row, by its number in the file."""
     choices: list[str] = field(default_factory=list)
     """The decisions that the user left to the reader."""
+    labels: Sequence[object] = ()
+    """Index labels of a caller's frame."""
+
+    def locate(self, line: int) -> str:
+        """Return the location of a row for messages."""
+        if len(self.labels):
+            return f"{self.file} row {self.labels[line - 1]}"
+        return f"{self.file}:{line}"
 
     def get(self, name: str) -> list[str]:
         """Return the cells of a column, ignoring case; empty if there is no such column."""
@@ -73,7 +81,7 @@ class Columns:
     def reject_rows(self, message: str) -> InputError:
         """Return the error for a file without usable rows, with the first faults."""
         faults = sorted(self.faults.items())[:_FAULTS_SHOWN]
-        problems = [Problem(f"{self.file}:{line}", fault) for line, fault in faults]
+        problems = [Problem(self.locate(line), fault) for line, fault in faults]
         return InputError([*problems, Problem(self.file, message)])
 
     def skip(self, row: int, fault: str) -> None:
@@ -85,7 +93,7 @@ class Columns:
         rows, faults = sorted(times_s), []
         for line, fault in sorted(self.faults.items()):
             index = max(bisect_right(rows, line, key=self.lines.__getitem__) - 1, 0)
-            faults.append((times_s[rows[index]], f"{self.file}:{line}: {fault}"))
+            faults.append((times_s[rows[index]], f"{self.locate(line)}: {fault}"))
         choices = (f"{self.file}: {'; '.join(self.choices)}",) if self.choices else ()
         return FileNotes(choices, tuple(faults))
 
@@ -191,7 +199,7 @@ def convert_table(table: Table, known: Sequence[str], last_required: str) -> Col
     # Lines after the last row are a footer, such as PVGIS's legend.
     damaged = [line for line in malformed if not lines or line < lines[-1]]
     faults = dict.fromkeys(damaged, f"does not have the header's {len(names)} fields; correct it")
-    columns = Columns(table.name, cells, lines, units, title, faults)
+    columns = Columns(table.name, cells, lines, units, title, faults, labels=table.row_labels)
     if not lines:
         raise columns.reject_rows("has no rows; export the days of the run")
     return columns

@@ -187,7 +187,7 @@ def choose_zone(argument: str, stated: str | None, *tables: Columns) -> tzinfo:
     Raises:
         InputError: the zone is unknown, or none is stated and the tables disagree.
     """
-    owners = {zone: table.name for table in tables for zone in table.zones.values()}
+    owners = {zone: table.name for table in tables for zone in table.list_zones()}
     if stated is None and len(owners) > 1:
         facts = " and ".join(f"{name} in {zone}" for zone, name in owners.items())
         message = f"is needed, because the times differ in their zones: {facts}; name the local one"

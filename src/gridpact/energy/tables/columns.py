@@ -160,6 +160,11 @@ class Columns:
         """Return a selected column in its own type, which is text for a file. Empty is null."""
         return self._frame[key]
 
+    def list_zones(self) -> list[str]:
+        """Return the time zones of the selected columns of a frame or a Parquet file."""
+        zones = map(self.file.find_zone, self.names.values()) if self.file else self.zones.values()
+        return list(filter(None, zones))
+
     def keep(self, mask: pl.Series | NDArray[np.bool_]) -> None:
         """Drop all rows outside a mask. The others keep their lines and labels."""
         if mask.all():

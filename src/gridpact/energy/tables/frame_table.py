@@ -43,6 +43,10 @@ class FrameTable(Table):
         else:
             super().__init__(path, rows, known_columns)
 
+    def find_zone(self, column: str) -> str:
+        """Return the time zone of a column's type, or ""."""
+        return getattr(self._frame.dtypes[self.column_index(column)], "time_zone", None) or ""
+
     def compact_rows(
         self, columns: Sequence[str], problems: ProblemLog
     ) -> tuple[pl.DataFrame, list[int]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
@@ -25,7 +25,8 @@ class ProblemLog:
     Memory is bounded, because only the earliest errors in the file are stored.
     """
 
-    def __init__(self, file: str, unit: str = "line") -> None:
+    def __init__(self, file: str, unit: str = "line", labels: Sequence[object] = ()) -> None:
+        self._labels = labels
         self.file = file
         self.unit = unit
         """Term for a position in the file: `line` for text, or `row` for a table."""
@@ -49,7 +50,8 @@ class ProblemLog:
         """Name a line of a text file, or a row of any other table."""
         if self.unit == "line":
             return Message("line {number}", number=str(line))
-        return Message("row {number}", number=str(line))
+        label = self._labels[line - 1] if 0 < line <= len(self._labels) else line
+        return Message("row {number}", number=str(label))
 
     def note(self, line: int, message: str | Translatable) -> None:
         """Record a problem in one line.

@@ -46,6 +46,8 @@ class Table(ABC):
 
     row_term = "row"
     """Term for a row in messages."""
+    row_labels: Sequence[object] = ()
+    """Index labels of a caller's frame, which replace the rows' numbers in messages."""
 
     def __init__(
         self, path: Path, rows: Sequence[tuple[int, list[str]]], known_columns: Iterable[str]
@@ -162,6 +164,10 @@ class Table(ABC):
 
         frame, malformed = self.compact_rows(columns, problems)
         return frame.with_columns(pl.exclude("line").cast(pl.String)), malformed
+
+    def find_zone(self, column: str) -> str:
+        """Return the time zone of a column's type, or ""."""
+        return ""
 
     def sha256(self) -> str:
         """Return the hash of the file's bytes, as 64 hexadecimal digits."""

@@ -61,17 +61,18 @@ def _convert_prices(table: dict[str, Any], name: str) -> None:
     """Put a price series' frame in the place of its file; a pandas `Series` is one column."""
     if "file" in table:
         raise InputError([Problem(f"{DICTIONARY}: {name}", "replaces file; remove one")])
-    frame = table.pop("frame")
-    frame = frame.to_frame("price") if hasattr(frame, "to_frame") else frame
-    frame = convert_frame(frame, f"{DICTIONARY}: {name}")
+    given = table.pop("frame")
+    given = given.to_frame("price") if hasattr(given, "to_frame") else given
+    frame = convert_frame(given, f"{DICTIONARY}: {name}")
     zoned = pl.col(pl.Datetime(time_zone="*"))
     times = zoned.dt.convert_time_zone("UTC").dt.strftime("%Y-%m-%d %H:%M:%S%.fZ")
-    table["file"] = _name_frame(name, frame.with_columns(times))
+    table["file"] = _name_frame(name, frame.with_columns(times), given)
 
 
-def _name_frame(name: str, frame: pl.DataFrame) -> NamedFrame:
+def _name_frame(name: str, frame: pl.DataFrame, given: Any) -> NamedFrame:
     text = frame.write_csv(float_scientific=False)
-    return NamedFrame(name, hashlib.sha256(text.encode()).hexdigest(), frame)
+    labels = range(len(frame)) if isinstance(given, pl.DataFrame) else given.index
+    return NamedFrame(name, hashlib.sha256(text.encode()).hexdigest(), frame, labels)
 
 
 def _convert_value(key: str, value: Any) -> Any:
@@ -106,7 +107,8 @@ def _convert_profiles(table: dict[str, Any]) -> dict[str, Any]:
     }
     if "unit" not in table:
         problems["unit"] = f"is missing, and is never guessed; add one of: {', '.join(UNITS)}"
-    frame = convert_frame(table.pop("frame"), f"{DICTIONARY}: {FRAME}")
+    given = table.pop("frame")
+    frame = convert_frame(given, f"{DICTIONARY}: {FRAME}")
     times = {name: kind for name, kind in frame.schema.items() if isinstance(kind, pl.Datetime)}
     column = table.get("time_column", next(iter(times)) if len(times) == 1 else None)
     if not isinstance(column, str) or column not in times:
@@ -135,5 +137,5 @@ def _convert_profiles(table: dict[str, Any]) -> dict[str, Any]:
         **table,
         **notation,
         "source": "csv",
-        "file": _name_frame(FRAME, frame),
+        "file": _name_frame(FRAME, frame, given),
     }

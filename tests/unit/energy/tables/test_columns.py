@@ -112,3 +112,10 @@ def test_ids_keep_their_spelling_and_rank_as_numbers(tmp_path):
     (tmp_path / "rows.csv").write_text("id,start,kwh\n10,,\n009,,\n9,,\n")
     ids = read_ids(select(tmp_path / "rows.csv"), "id")
     assert (ids.to_list(), rank_ids(ids).tolist()) == (["10", "009", "9"], [2, 0, 1])
+
+
+def test_the_zone_of_a_parquet_file_is_the_default_zone(tmp_path):
+    build_frame().to_parquet(tmp_path / "rows.parquet")
+    table = Columns(tmp_path / "rows.parquet", "rows").select(REQUIRED)
+    assert choose_zone("time_zone", None, table) == ZoneInfo(BERLIN)
+    assert read_instants(table, "start", ZoneInfo(BERLIN))[0] == NOON_S

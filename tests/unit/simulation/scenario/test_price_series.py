@@ -110,6 +110,21 @@ def test_a_faulty_series_is_rejected_with_the_cause(tmp_path, cause, values, key
         load_prices(tmp_path, build_frame(values), **keys)
 
 
+@pytest.mark.parametrize("key", ["profiles", "prices"])
+def test_a_fault_in_a_frame_is_reported_with_its_index_label(key):
+    frame = build_frame([1] * 24).to_pandas().astype({"price": str})
+    frame.index += 700
+    frame.loc[705, "price"] = "much"
+    if key == "prices":
+        content = build_content({"retail_series": {"frame": frame, "unit": "EUR/kWh", "markup": 0}})
+    else:
+        content = build_content({}, profiles={"frame": frame, "unit": "kwh"})
+        content["participant"] = [{"id": "ada", "load": "price"}]
+        del content["population"]
+    with pytest.raises(InputError, match="frame row 705"):
+        gridpact.run(content)
+
+
 SPOT = [100] * 11 + [-20, -500, -400] + [100] * 10
 DYNAMIC = {
     "retail_series": {"frame": build_frame(SPOT), "unit": "EUR/MWh", "markup": 0.2},
