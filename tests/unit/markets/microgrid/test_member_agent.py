@@ -176,3 +176,16 @@ def test_a_bidder_whose_deposit_is_too_small_is_left_out():
     terms = MicrogridTerms([300_000] * 2, [80_000] * 2, 0, 0)
     solved, left_out = solve_clearing(microgrid_market("m", 3600).rules, terms, bids)
     assert (left_out, solved.surplus_nano) == (["idle"], 220 * 10**6)
+
+
+def test_a_battery_keeps_the_energy_for_the_next_night(folder):
+    path = folder.parent / "battery.toml"
+    path.write_text(
+        f"load_kw = [0.5]\ngeneration_kw = {[0] * 8 + [3] * 8 + [0] * 8}\n"
+        "battery = {capacity_kwh = 10, power_kw = 3}\n"
+    )
+    run("community", "instruct", folder, "Ada Moser", "--from", path)
+    run("community", "advance", folder, f"{day(DAY)}T01:30")
+    bids = [payload.bid for _, payload in list_accepted(folder, Kind.BID, "m1")]
+    # The full battery can deliver 9.5 kWh, of which the evening takes 4.
+    assert {bid.storage.content_end_uwh for bid in bids} == {5499 * 10**6}

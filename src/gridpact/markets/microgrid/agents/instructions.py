@@ -54,7 +54,7 @@ class BatteryLimits(BatterySize, frozen=True, kw_only=True):
     """A battery that the market schedules. It stores only the community's own generation."""
 
     midnight_percent: Annotated[int, Meta(ge=0, le=95)] = 20
-    """State of charge to end each day with. Without a report, the first bid assumes it too."""
+    """Lowest state of charge to end a day with. Without a report, the first bid assumes it."""
 
     def __post_init__(self) -> None:
         """Reject a target below the reserve."""

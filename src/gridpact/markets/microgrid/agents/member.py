@@ -18,6 +18,7 @@ from gridpact.ledger.rules.transactions import PlaceBid
 from gridpact.markets.microgrid.agents.bids import (
     build_bid_transaction,
     compute_content_change_uwh,
+    reserve_for_next_day,
 )
 from gridpact.markets.microgrid.agents.instructions import MicrogridInstructions
 from gridpact.markets.microgrid.agents.limited_bids import (
@@ -74,7 +75,12 @@ def _build_member_bid(context: _Context, start_s: int) -> MicrogridBid:
         if content_uwh is None:
             content_uwh = _track_content_uwh(context, storage, start_s)
         storage = replace(storage, content_start_uwh=content_uwh)
-    return build_limited_bid(context, start_s, site, storage, _forecast_wh(context, starts))
+    bid = build_limited_bid(context, start_s, site, storage, _forecast_wh(context, starts))
+    if storage == NO_STORAGE:
+        return bid
+    next_day = range(starts.stop, starts.stop + SECONDS_PER_DAY, length_s)
+    next_load_wh, _ = _forecast_wh(context, next_day)
+    return reserve_for_next_day(bid, next_load_wh)
 
 
 def _price_bid(context: _Context, start_s: int, bid: MicrogridBid) -> MicrogridBid:

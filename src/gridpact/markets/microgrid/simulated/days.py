@@ -10,7 +10,7 @@ import msgspec
 
 from gridpact.core.model import MicrogridBid, MicrogridTerms
 from gridpact.core.units import PERMILLE
-from gridpact.markets.microgrid.agents.bids import build_bid
+from gridpact.markets.microgrid.agents.bids import build_bid, reserve_for_next_day
 from gridpact.markets.microgrid.agents.own_costs import apply_own_prices
 from gridpact.markets.microgrid.io.default_prices import BargainPrices, resolve_prices
 from gridpact.markets.microgrid.network_fee import halve_fee
@@ -67,6 +67,15 @@ class Data:
         scenario = self.scenario
         storages = [storage_of(member, scenario.slot_length_s) for member in scenario.members]
         return list(map(leave_headroom, storages)) if scenario.version > 1 else storages
+
+    @cached_property
+    def battery_rows(self) -> list[int]:
+        """The microgrids with a home's battery, which from version 2 on is bid like a real one."""
+        return [
+            row
+            for row, member in enumerate(self.scenario.members)
+            if self.scenario.version > 1 and site_of(member).storage is None and member.home
+        ]
 
     @cached_property
     def forecasts(self) -> SiteForecasts | None:
@@ -146,10 +155,14 @@ class Day:
         length_s = self._data.profiles.slots[index].length_s
         usual_s = self._data.scenario.slot_length_s
         plants = [in_slot(bid.turbine, bid.storage, length_s, usual_s) for bid in bids]
-        return [
+        bids = [
             msgspec.structs.replace(bid, turbine=turbine, storage=storage)
             for bid, (turbine, storage) in zip(bids, plants, strict=True)
         ]
+        for row in self._data.battery_rows:
+            today = self.sites.truth[row]  # Its forecast stands in for that of the next day.
+            bids[row] = reserve_for_next_day(bids[row], today.load_wh)
+        return bids
 
     def price_bids(self, index: int, bids: Sequence[MicrogridBid]) -> list[MicrogridBid]:
         """Return the bids for the rest of the day with the prices of members' own suppliers."""
