@@ -5,8 +5,11 @@
 
 from __future__ import annotations
 
+import hashlib
 from functools import cache
 from importlib.metadata import EntryPoint, entry_points
+from importlib.util import find_spec
+from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -33,14 +36,25 @@ def list_plugins(group: str, known: Mapping[str, object] = MappingProxyType({}))
 
 @cache  # every run of a sweep calls this, and it reads each package's metadata
 def versions() -> tuple[str, ...]:
-    """Return the names and versions of the installed plugin packages, which can affect results."""
-    distributions = {
-        entry.dist
+    """Return the name, version and source hash of each plugin package, as it can affect results."""
+    packages = {
+        (entry.dist.name, entry.dist.version, entry.module.partition(".")[0])
         for group in GROUPS
         for entry in _find_entry_points(group)
         if entry.dist is not None
     }
-    return tuple(sorted({f"{dist.name} {dist.version}" for dist in distributions}))
+    return tuple(f"{name} {version} {_hash_source(top)}" for name, version, top in sorted(packages))
+
+
+def _hash_source(name: str) -> str:
+    """Return the hash of the source of a top-level package or module, without importing it."""
+    digest = hashlib.sha256()
+    if spec := find_spec(name):
+        folders = spec.submodule_search_locations or ()
+        files = sorted(file for folder in folders for file in Path(folder).rglob("*.py"))
+        for file in filter(Path.is_file, files or [Path(spec.origin or "")]):
+            digest.update(file.read_bytes())
+    return digest.hexdigest()
 
 
 @cache  # this is called for every meter file

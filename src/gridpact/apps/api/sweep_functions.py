@@ -127,7 +127,8 @@ class _CodePickler(pickle.Pickler):
             return self._seen[key]
         self._seen[key] = len(self._seen)
         if isinstance(obj, ModuleType):
-            return obj.__name__, [vars(obj)[name] for name in names]
+            version = str(vars(obj).get("__version__"))
+            return obj.__name__, version, [vars(obj)[name] for name in names]
         if isinstance(obj, type):
             # Python's own entries, such as `__dict__`, are neither code nor the user's data.
             own = {k: v for k, v in vars(obj).items() if callable(v) or not k.startswith(_INTERNAL)}

@@ -35,6 +35,11 @@ EQUIPMENT = {
 """Columns that say what a member has, with the equipment's name in the names of groups."""
 INPUTS, REASON = "inputs_sha256", "engine_reason"
 NO_BAND, WARNINGS = "slots_without_band", "warnings"
+OFF_BILL = "off_bill_nano"
+OFF_BILL_WARNING = (
+    "the gains exclude allowance fines and trades of allowances and certificates; see "
+    f"{OFF_BILL} in the table of members"
+)
 FIRST_TOTAL = "orders"
 """Name of the first result column; all columns before it hold the varied parameters."""
 
@@ -53,13 +58,14 @@ def tabulate_run(variant: Variant, study: Study) -> FinishedRun:
     spread = describe_gains(members["difference_nano"].to_list())
     cells = dict(zip(variant.changes, cells_of(variant), strict=True))
     highest = pl.col("retail_micro_per_kwh") - pl.col("network_fee_micro_per_kwh")
+    off_bill = [OFF_BILL_WARNING] if any(members[OFF_BILL]) else []
     rest = {
         INPUTS: variant.inputs_sha256,
         "engine": study.engine,
         REASON: "; ".join(study.reasons),
         **spread,
         NO_BAND: len(study.slots.filter(highest <= pl.col("feed_in_micro_per_kwh"))),
-        WARNINGS: "\n".join(study.warnings),
+        WARNINGS: "\n".join([*study.warnings, *off_bill]),
     }
     last = pl.DataFrame([rest], schema_overrides={"gini": pl.Float64})
     row = pl.concat([pl.DataFrame([cells]), study.sum_tables(), last], how="horizontal")
@@ -80,12 +86,13 @@ def _tabulate_members(study: Study) -> pl.DataFrame:
             home and home.vehicles,
             home and home.heat_pump,
         )
-        amounts = (getattr(account, name) for name in sums.values())
+        amounts = [getattr(account, name) for name in sums.values()]
+        amounts.append(-study.off_bill_costs_nano.get(member.participant_id, 0))
         rows.append((member.participant_id, member.group or None, *map(bool, equipment), *amounts))
     schema = {
         **dict.fromkeys(("participant", "group"), pl.String),
         **dict.fromkeys(EQUIPMENT, pl.Boolean),
-        **dict.fromkeys(sums, pl.Int64),
+        **dict.fromkeys((*sums, OFF_BILL), pl.Int64),
     }
     return pl.DataFrame(rows, schema, orient="row")
 

@@ -18,13 +18,13 @@ from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS
 from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS
 from gridpact.simulation.reports.export.tables import build_frame, frame_of
 from gridpact.simulation.reports.market import market_report
-from gridpact.simulation.reports.off_bill import describe_off_bill_money
+from gridpact.simulation.reports.off_bill import describe_off_bill_money, sum_off_bill_costs_nano
 from gridpact.simulation.reports.physics import carbon_totals, clear_if_unsolved
 from gridpact.simulation.reports.totals import accounts_of, elapsed_s, find_import_peak_w
 from gridpact.simulation.scenario.setting_effects import is_about_setting
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from gridpact.core.model import RunResult, Scenario
     from gridpact.simulation.reports.physics import CarbonTotals
@@ -92,6 +92,8 @@ class Study:
     seller_baseline_nano: int = 0
     netting_nano: int = 0
     """Part of all members' gain from covering a member's import with its own export."""
+    off_bill_costs_nano: Mapping[str, int] = field(default_factory=dict)
+    """Net cost of allowances, fines and certificates, by member; gains exclude it."""
     sources: tuple[str, ...] = ()
     """Name and hash of each data file that the run read."""
 
@@ -169,6 +171,7 @@ def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
         buyer_baseline_nano=result.gains.buyer_baseline_nano,
         seller_baseline_nano=result.gains.seller_baseline_nano,
         netting_nano=result.netting_nano,
+        off_bill_costs_nano=sum_off_bill_costs_nano(result),
         sources=result.sources,
         carbon=carbon_totals(result),
         transactions=result.ledger.transactions,

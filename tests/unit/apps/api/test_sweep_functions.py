@@ -345,3 +345,28 @@ def test_the_handbook_compares_a_published_rule(tmp_path, monkeypatch):
     assert ratio["market"] == "supply_demand_ratio"
     assert ratio["low"] < ratio["high"] < min(other["low"] for other in others)
     assert "supply_demand_ratio" in (tmp_path / "out/rules/index.html").read_text()
+
+
+def test_the_hash_follows_the_version_of_a_package(monkeypatch):
+    code = "import numpy\ndef rule(book): return numpy.int64(0)"
+    before = hash_rule(code)
+    monkeypatch.setattr("numpy.__version__", "0.1")
+    assert hash_rule(code) != before
+
+
+def test_a_sweep_notices_an_edited_plugin(tmp_path):
+    files = {
+        "mine-1.dist-info/METADATA": "Name: mine\nVersion: 1\n",
+        "mine-1.dist-info/entry_points.txt": "[gridpact.quoting]\nmine = mine:quote\n",
+        "mine/__init__.py": "from mine.quotes import quote\n",
+        "mine/quotes.py": "quote = min\n",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+    command = [sys.executable, "-c", "from gridpact.core.plugins import *; print(versions())"]
+    identify = partial(subprocess.check_output, command, cwd=tmp_path)
+    before = identify()
+    assert identify() == before
+    (tmp_path / "mine/quotes.py").write_text("quote = max\n")
+    assert identify() != before

@@ -23,6 +23,7 @@ from tests.unit.simulation.scenario.setting_probes import (
 )
 
 import gridpact
+from gridpact.apps.api.sweep_table import OFF_BILL_WARNING, tabulate_run
 from gridpact.consensus.engines import ENGINES, REPLICA_ENGINES, protocol_of
 from gridpact.consensus.raft import Profile
 from gridpact.core.errors import SettingWarning
@@ -45,6 +46,8 @@ from gridpact.simulation.scenario.setting_effects import (
     list_idle_settings,
     list_ineffective_settings,
 )
+from gridpact.simulation.scenario.variants import Variant
+from gridpact.simulation.study.results import summarize_run
 
 Run = Callable[[str, Keys], RunResult]
 FIRST_PROBES = {probe.key: probe for probe in reversed(PROBES)}
@@ -212,6 +215,18 @@ def test_the_headline_names_the_money_that_is_on_no_bill(run: Run) -> None:
     assert "Network and handling fees" in page
     plain = market_report(run("auction", {}))
     assert "leaves out" not in plain.winners() + plain.off_bill_text()
+
+
+def test_a_sweep_keeps_the_money_that_is_on_no_bill(run: Run) -> None:
+    fined = {"allowances.per_member_day": 100, "allowances.fine_micro": 1_000}
+    for keys in ({}, ALLOWANCES | CERTIFIED | fined):
+        result = run("auction", keys)
+        row, members = tabulate_run(Variant({"seed": 1}, ""), summarize_run(result))
+        amounts_nano = dict(members.select("participant", "off_bill_nano").rows())
+        costs_nano = sum_off_bill_costs_nano(result)
+        assert amounts_nano == {name: -costs_nano[name] for name in amounts_nano}
+        assert any(amounts_nano.values()) == bool(keys)
+        assert (OFF_BILL_WARNING in row["warnings"].item()) == bool(keys)
 
 
 def test_the_headline_names_premiums_only_if_the_gains_leave_them_out(run: Run) -> None:
