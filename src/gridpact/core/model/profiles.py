@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from enum import IntEnum
+from dataclasses import dataclass, field
+from enum import Enum, IntEnum
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -75,6 +75,25 @@ class LongColumns:
     """Column with `measured`, `estimated` or `substituted`; empty without one."""
 
 
+class SettingNames(Enum):
+    """The spelling of meter files' settings in messages: scenario keys, or `--set` options."""
+
+    KEYS = "profiles.{}"
+    OPTIONS = "--set {}=..."
+
+    def spell(self, key: str) -> str:
+        """Name a setting."""
+        return self.value.format(key)
+
+    def advise(self, key: str, *values: str) -> str:
+        """Tell the user to set one of the values, or without any, the value described next."""
+        if self is SettingNames.KEYS:
+            listed = " or ".join(f'"{value}"' for value in values)
+            return f"set profiles.{key} " + (f"= {listed}" if values else "to")
+        options = " or ".join(f"--set {key}={value}" for value in values)
+        return f"add {options}" if values else f"add {self.spell(key)} with"
+
+
 @dataclass(frozen=True, slots=True)
 class DataPolicy:
     """Handling of faulty data. By default the file is rejected and each faulty line reported."""
@@ -91,6 +110,8 @@ class DataPolicy:
     repeats: Repeats = Repeats.REFUSE
     split_evenly: bool = False
     """Split intervals that span a slot boundary evenly, and mark them as estimated."""
+    names: SettingNames = field(default=SettingNames.KEYS, compare=False, repr=False)
+    """The spelling of these settings in a scenario's messages."""
 
     @property
     def substitutes(self) -> bool:

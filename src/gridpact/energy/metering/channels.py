@@ -47,11 +47,6 @@ ALWAYS = (0, 2**62)
 """An unbounded period, for a series that must have readings at all times."""
 
 
-def _offer_gap(fault: Message) -> Message:
-    remedy = 'to treat such values as gaps, set profiles.absurd = "substitute"'
-    return join_messages("; ", fault, remedy).in_browser(fault)
-
-
 class ChannelReader:
     """Reader of a file's channels, which reports faulty cells or skips them by the policy.
 
@@ -66,6 +61,7 @@ class ChannelReader:
         self._tracks = tracks
         layout = self._layout = timeline.layout
         self._policy, self._problems = timeline.policy, timeline.problems
+        self._names = timeline.problems.names
         self._interval_s = timeline.interval_s
         self._drop_hint = timeline.drop_hint
         columns = {ch.column: layout.rows.columns[ch.column] for ch in layout.channels}
@@ -78,7 +74,7 @@ class ChannelReader:
             message = join_messages(
                 "; ",
                 Message("1,234 can be 1.234 or 1234"),
-                verbatim('set profiles.decimal = "," or "."').in_browser(
+                verbatim(self._names.advise("decimal", ",", ".")).in_browser(
                     Message("choose the decimal mark under “Reading options”")
                 ),
             )
@@ -158,7 +154,7 @@ class ChannelReader:
         large, small = ("kW", "W") if is_power else ("kWh", "Wh")
         unit = unit_by_size(per_day)
         if unit is None:
-            remedy = verbatim(f'set profiles.unit = "{large.lower()}" or "{small.lower()}"')
+            remedy = verbatim(self._names.advise("unit", large.lower(), small.lower()))
             message = Message(
                 "the unit of its numbers is unknown: read as {large}, column {column} has "
                 "{large_kwh} kWh a day, as {small} {small_kwh} kWh; {remedy}",
@@ -193,15 +189,15 @@ class ChannelReader:
         for row in self._list_rejected_rows(track.rows[~numbers.valid & ~empty]):
             text = shown(self._text(channel, row))
             fault = Message("{text} is not a number; {remedy}", text=text, remedy=remedy)
-            self._report(channel, row, _offer_gap(fault))
+            self._report(channel, row, self._offer_gap(fault))
         gaps = track.rows[empty & (track.starts_s >= period[0]) & (track.starts_s < period[1])]
         if self._policy.substitute_gaps:
             self.skipped["empty"] += len(gaps)
             return
         fault = Message("has no value; fill it in, 0 is not assumed")
-        message = join_messages("; ", fault, 'or set profiles.gaps = "substitute"').in_browser(
-            fault
-        )
+        message = join_messages(
+            "; ", fault, f"or {self._names.advise('gaps', 'substitute')}"
+        ).in_browser(fault)
         for row in gaps.tolist():
             self._report(channel, row, message)
 
@@ -219,7 +215,7 @@ class ChannelReader:
         numbers = self._numbers.read(channel.column, rows, unit)
         has_energy = (numbers.scaled != 0) & (not channel.total)
         remedy = verbatim(
-            f"set profiles.time_zone to the clock that the file follows{self._drop_hint}"
+            f"{self._names.advise('time_zone')} the clock that the file follows{self._drop_hint}"
         ).in_browser(Message("choose the file's time zone under “Reading options”"))
         for row in rows[has_energy | ~(numbers.valid | numbers.blank)].tolist():
             self._problems.note(
@@ -263,7 +259,9 @@ class ChannelReader:
         highest_w = HIGHEST_W if self._policy.highest_w is None else self._policy.highest_w
         wh = Fraction(highest_w * self._interval_s, SECONDS_PER_HOUR)
         if 0 < wh < QUANTITY_MAX:
-            allowed = verbatim(f"{highest_w} W on average, which is profiles.highest_w")
+            allowed = verbatim(
+                f"{highest_w} W on average, which is {self._names.spell('highest_w')}"
+            )
             return int(wh / factor), allowed.in_browser(
                 Message("{power} W on average", power=highest_w)
             )
@@ -293,8 +291,8 @@ class ChannelReader:
             kw = float(int(amounts[first]) * factor) * 3.6 / self._interval_s
             value = kw * self._interval_s / SECONDS_PER_HOUR if unit == "kwh" else kw
             remedy = verbatim(
-                f'set profiles.unit = "{unit[1:]}", or profiles.highest_w if the meter is that '
-                "large"
+                f"{self._names.advise('unit', unit[1:])}, or {self._names.spell('highest_w')} "
+                "if the meter is that large"
             ).in_browser(
                 Message(
                     "choose the unit under “Reading options”, or enter the highest possible power "
@@ -315,7 +313,7 @@ class ChannelReader:
             )
             self._report(channel, int(rows[first]), message)
             return valid & ~wrong
-        remedy = verbatim("correct the value or profiles.unit").in_browser(
+        remedy = verbatim(f"correct the value or {self._names.spell('unit')}").in_browser(
             Message("correct the value, or choose its unit under “Reading options”")
         )
         for row in self._list_rejected_rows(rows[wrong]):
@@ -340,7 +338,7 @@ class ChannelReader:
                     limit=allowed,
                     remedy=remedy,
                 )
-            self._report(channel, row, _offer_gap(message))
+            self._report(channel, row, self._offer_gap(message))
         return valid & ~wrong
 
     def _as_register(
@@ -360,7 +358,7 @@ class ChannelReader:
             return None
         counted_kwh = counted_wh / 1000
         remedy = verbatim(
-            f'set profiles.values = "total", which counts {counted_kwh:g} kWh in all'
+            f"{self._names.advise('values', 'total')}, which counts {counted_kwh:g} kWh in all"
         ).in_browser(
             Message(
                 "choose “Cumulative meter totals” under “Reading options”, which counts {energy} "
@@ -376,8 +374,8 @@ class ChannelReader:
                 remedy=remedy,
             )
         last_reading = verbatim(
-            "if the reading at the end of the last day is missing, set profiles.gaps = "
-            '"substitute" too'
+            "if the reading at the end of the last day is missing, "
+            f"{self._names.advise('gaps', 'substitute')} too"
         ).in_browser(Message("the reading at the end of the last day is needed too"))
         fault = Message(
             "never falls, from {first} to {last} kWh: this is a register, not the energy of each "
@@ -488,9 +486,9 @@ class ChannelReader:
         """Report where a register drops and returns; return a mask of its usable readings."""
         dropouts = np.zeros_like(valid)
         dropouts[valid] = find_dropouts(readings[valid])
-        remedy = verbatim('correct the reading, or set profiles.absurd = "substitute"').in_browser(
-            Message("correct the reading, or delete it to leave a gap")
-        )
+        remedy = verbatim(
+            f"correct the reading, or {self._names.advise('absurd', 'substitute')}"
+        ).in_browser(Message("correct the reading, or delete it to leave a gap"))
         for row in self._list_rejected_rows(track.rows[dropouts]):
             message = Message(
                 "the register drops to {value} and then returns, which is no energy; {remedy}",
@@ -509,6 +507,10 @@ class ChannelReader:
 
     def _text(self, channel: Channel, row: int) -> str:
         return str(self._layout.rows.columns[channel.column][row] or "").strip()
+
+    def _offer_gap(self, fault: Message) -> Message:
+        remedy = f"to treat such values as gaps, {self._names.advise('absurd', 'substitute')}"
+        return join_messages("; ", fault, remedy).in_browser(fault)
 
     def _report(self, channel: Channel, row: int, message: Message) -> None:
         self._problems.note(

@@ -137,9 +137,9 @@ def fill_gaps(data: MeterData, options: ReadOptions) -> MeterData:
             )
         else:
             setting = "leave" if policy.substitutes else "substitute"
-            remedy = verbatim(f'add the readings, or set profiles.gaps = "{setting}"').in_browser(
-                Message("add the readings")
-            )
+            remedy = verbatim(
+                f"add the readings, or {options.names.advise('gaps', setting)}"
+            ).in_browser(Message("add the readings"))
             problems.append(Problem(series.origin, join_messages("; ", fault, remedy)))
     if problems:
         raise InputError(problems)

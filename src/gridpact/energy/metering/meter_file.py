@@ -10,6 +10,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import IntervalLabel
+from gridpact.core.model.profiles import SettingNames
 from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY
 from gridpact.energy.metering.channels import ALWAYS, ChannelReader
@@ -63,7 +64,9 @@ class MeterFile:
         self.layout, self.problems = layout, problems
         self._timeline = Timeline(layout, policy, slot_s or 900, problems)
         self.interval_s = self._timeline.interval_s
-        if fault := _check_interval(self.interval_s, slot_s, split=policy.split_evenly):
+        if fault := _check_interval(
+            self.interval_s, slot_s, problems.names, split=policy.split_evenly
+        ):
             raise InputError([*problems.problems(), Problem(problems.file, fault)])
         self.tracks = self._timeline.place_rows()
         starts = [track.starts_s for track in self.tracks.values() if len(track.rows)]
@@ -178,11 +181,14 @@ class MeterFile:
             start = local_text(int(edges_s[slot]), self.layout.time.zone)
             self.problems.note_file(
                 f"{energy.name}: {int(energy.wh[slot])} Wh from {start} on are absurd; "
-                f"allowed: 0 to {QUANTITY_MAX} Wh in one slot; correct the values or profiles.unit"
+                f"allowed: 0 to {QUANTITY_MAX} Wh in one slot; correct the values or "
+                + self.problems.names.spell("unit")
             )
 
 
-def _check_interval(interval_s: int, slot_s: int | None, *, split: bool) -> str | Message:
+def _check_interval(
+    interval_s: int, slot_s: int | None, names: SettingNames, *, split: bool
+) -> str | Message:
     """Return why intervals of this length cannot be converted to slots, or "" if they can."""
     if slot_s is None:
         if INTERVAL_MIN_S <= interval_s <= SECONDS_PER_DAY:
@@ -204,6 +210,5 @@ def _check_interval(interval_s: int, slot_s: int | None, *, split: bool) -> str 
     shorter = "shorter" if interval_s > slot_s else "a length that divides it"
     return (
         f"{fault}the same or {shorter}; set slot_length_s = {interval_s}, give the file in "
-        f"intervals of {slot_s} s, or have each interval divided evenly with "
-        'profiles.split = "even"'
+        f"intervals of {slot_s} s, or {names.advise('split', 'even')} to divide them evenly"
     )

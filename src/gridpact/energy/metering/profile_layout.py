@@ -91,7 +91,7 @@ class ProfileLayouts:
             raise InputError(problems.problems() or [fault])
         self._check_unexplained(rows, {*time_columns, *keys})
         rows, labels, time_rules = read_times(
-            profile, rows, time_columns, list(self._rules), keys, zone, problems.file
+            profile, rows, time_columns, list(self._rules), keys, zone, problems
         )
         if profile.time.kind in {"across", "down"}:
             self._rules = {ACROSS_VALUE: next(iter(self._rules.values()))}
@@ -258,7 +258,7 @@ class ProfileLayouts:
     def _find_unit(self, column: str, cells: Iterable[str]) -> str:
         unit = unit_in([column]) or unit_in(cells) or unit_in(self._table.preamble)
         if unit is None:
-            remedy = verbatim('set profiles.unit = "kwh" or "wh"').in_browser(
+            remedy = verbatim(self._problems.names.advise("unit", "kwh", "wh")).in_browser(
                 Message("choose the unit under “Reading options”")
             )
             message = Message(

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.profile import FormatProfile, TimeFormat
     from gridpact.energy.metering.rows import Rows
+    from gridpact.energy.tables.problems import ProblemLog
 
 ACROSS_VALUE = "value"
 """Name of the column that holds the cells of a file with one column per interval."""
@@ -65,7 +66,7 @@ def read_times(
     value_columns: Sequence[str],
     keys: Sequence[str],
     zone: tzinfo,
-    file: str,
+    problems: ProblemLog,
 ) -> tuple[Rows, TextColumn, Callable[[int | None], TimeRules]]:
     """Return one row per interval, the timestamps, and a function that builds their `TimeRules`.
 
@@ -91,22 +92,24 @@ def read_times(
     )
     if time.pattern:
         count = max(len(time_columns) - (time.kind == "numbered"), 1)
-        rows = _apply_pattern(rows, time_columns[:count], time.pattern, rules, file)
+        rows = _apply_pattern(rows, time_columns[:count], time.pattern, rules, problems.file)
         time_columns = [time_columns[0], *time_columns[count:]]
     elif time_columns[2:]:
         rows, time_columns = _join_parts(rows, time_columns)
     if time.first:
         if time.kind == "across":
             rows = rows.unpivot(value_columns, ACROSS_VALUE)
-        steps = _count_steps(rows, time, time_columns, keys, file)
-        labels = _time_steps(time.first, steps, rules, file)
+        steps = _count_steps(rows, time, time_columns, keys, problems.file)
+        labels = _time_steps(time.first, steps, rules, problems.file)
     elif time.kind == "across":
-        rows, labels, rules = _read_across(rows, time_columns[0], value_columns, keys, rules, file)
+        rows, labels, rules = _read_across(
+            rows, time_columns[0], value_columns, keys, rules, problems
+        )
     elif time.kind == "down":
         rows, labels = _read_down(rows, time_columns[0], value_columns)
     elif time.kind == "numbered":
         dates, numbers = rows.text(time_columns[0]), rows.text(time_columns[-1])
-        labels, rules = read_numbered(dates, numbers, rules, file)
+        labels, rules = read_numbered(dates, numbers, rules, problems)
     else:
         labels = rows.labels(time_columns)
         if profile.sender == "PVGIS":  # The satellite's image of 12:10 stands for the hour from 12.
@@ -256,7 +259,7 @@ def _read_across(
     columns: Sequence[str],
     keys: Sequence[str],
     rules: TimeRules,
-    file: str,
+    problems: ProblemLog,
 ) -> tuple[Rows, TextColumn, TimeRules]:
     """Turn a table with one row per day and one column per interval into one row per interval."""
     rows, positions = unpivot_days(rows, date_column, columns, keys, rules.zone)
@@ -266,7 +269,7 @@ def _read_across(
     clocks = read_column_clocks(columns, is_end=rules.label is IntervalLabel.END)
     if len(clocks) < len(columns):
         numbers = TextColumn([str(number + 1) for number in range(len(columns))], positions)
-        return rows, *read_numbered(rows.text(date_column), numbers, rules, file)
+        return rows, *read_numbered(rows.text(date_column), numbers, rules, problems)
     labels = rows.text(date_column).join(TextColumn(clocks, positions), join_date_and_clock)
     return rows, labels, rules
 
@@ -283,7 +286,7 @@ def _read_down(rows: Rows, clock_column: str, columns: Sequence[str]) -> tuple[R
 
 
 def read_numbered(
-    dates: TextColumn, numbers: TextColumn, rules: TimeRules, file: str
+    dates: TextColumn, numbers: TextColumn, rules: TimeRules, problems: ProblemLog
 ) -> tuple[TextColumn, TimeRules]:
     """Return the start of each row's interval, given its date and its number within the day."""
     number_of = {
@@ -301,8 +304,8 @@ def read_numbered(
             "numbers, or state their length as time.minutes in the profile",
             number=str(count),
         )
-        raise InputError([Problem(file, message)])
-    month_first = has_month_first(dates, rules.month_first, file)
+        raise InputError([Problem(problems.file, message)])
+    month_first = has_month_first(dates, rules.month_first, problems)
     clock = Clock(UTC, IntervalLabel.START, 0, month_first=month_first)
     days = [join_date_and_clock(text, "00:00") for text in dates.texts]  # without any offset
     midnights = clock.times(pl.Series(days, dtype=pl.String)).tolist()

@@ -35,7 +35,6 @@ from gridpact.energy.metering.series_merger import Part, SeriesMerger
 from gridpact.energy.metering.settings import (
     DELIMITERS,
     POLICY_KEYS,
-    advise_options,
     apply_settings,
     read_policy,
 )
@@ -93,22 +92,7 @@ def read_meter_files(files: Sequence[Path], options: ReadOptions) -> MeterData:
         AmbiguousFormatError: a file has several plausible interpretations.
         InputError: a file or a setting is faulty; the problems of all files are listed.
     """
-    try:
-        return fill_gaps(read_with_gaps(files, options), options)
-    except AmbiguousFormatError:
-        raise
-    except InputError as error:
-        # A `Message` names no scenario keys, and would lose its translation as a string.
-        raise InputError(list(map(_advise_options, error.problems))) from None
-
-
-def _advise_options(problem: Problem) -> Problem:
-    """Name `--set` options in the terminal text of a problem, and keep its text for pages."""
-    text, source = advise_options(problem.message), problem.message_source
-    if text == problem.message:
-        return problem
-    message = verbatim(text).in_browser(source) if isinstance(source, Message) else text
-    return Problem(problem.where_source, message)
+    return fill_gaps(read_with_gaps(files, options), options)
 
 
 def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
@@ -289,6 +273,7 @@ def _share_standard_time(
 def _place(table: Table, choice: _Choice, options: ReadOptions, policy: DataPolicy) -> _PlacedTable:
     profile, basis = choice.profile, choice.basis
     problems = ProblemLog(table.name, table.row_term)
+    problems.names = options.names
     # A skipped row would shift counted times, or become a zero.
     if not (profile.time.first or profile.time.omits_zeros):
         problems.skips_short_rows = policy.substitute_absurd
@@ -428,7 +413,7 @@ def _assemble(tables: list[_PlacedTable], options: ReadOptions, policy: DataPoli
             problems += error.problems
     if problems:
         raise InputError(problems)
-    merger = SeriesMerger(edges, policy.repeats, zone)
+    merger = SeriesMerger(edges, policy.repeats, zone, options.names)
     series = merger.merge(parts)
     first_slots = list(accumulate(map(len, slots[:-1]), initial=0))
     notes += merger.notes

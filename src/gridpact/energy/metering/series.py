@@ -112,7 +112,7 @@ def read_series(
         for slots in conflicts.values() if source.policy.repeats is Repeats.REFUSE else ():
             message = (
                 f"{len(slots)} slots have other values in another file; remove one of them, name "
-                'the series FILE/COLUMN, or set profiles.duplicates = "last"'
+                f"the series FILE/COLUMN, or {source.policy.names.advise('duplicates', 'last')}"
             )
             problems.append(Problem(merged[name].name, message))
     if problems:
@@ -141,14 +141,19 @@ def _read_with_profiles(
         options = ReadOptions(
             time_zone, settings, profiles, slot_length_s=window.slot_s, asks_about_zones=False
         )
-        options = replace(options, moves_plants=source.move_plants, divides_rises=True)
+        options = replace(
+            options, names=source.policy.names, moves_plants=source.move_plants, divides_rises=True
+        )
         # A scenario cannot combine a frame with format profiles.
         data = read_with_gaps(cast("Sequence[Path]", source.files), options)
     except InputError as error:
         return _Contents(problems=list(error.problems))
     contents = _Contents(notes=list(map(str, data.notes)))
     contents.problems = [
-        Problem(file.path.name, "fits none of the profiles in profiles.profile; add its profile")
+        Problem(
+            file.path.name,
+            f"fits none of the profiles in {source.policy.names.spell('profile')}; add its profile",
+        )
         for file in data.formats
         if file.basis == "detected"
     ]

@@ -9,6 +9,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Repeats
+from gridpact.core.model.profiles import SettingNames
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.metering.detection.grouping import Curve, group_files
 from gridpact.energy.metering.register_ends import join_registers, matches_rises, merge_ends
@@ -106,7 +107,10 @@ class SeriesMerger:
         edges_s: the start of each slot and the end of the last, in Unix seconds.
     """
 
-    def __init__(self, edges_s: IntArray, repeats: Repeats, zone: tzinfo) -> None:
+    def __init__(
+        self, edges_s: IntArray, repeats: Repeats, zone: tzinfo, names: SettingNames
+    ) -> None:
+        self._names = names
         self._edges_s, self._lengths_s = edges_s, np.diff(edges_s)
         self._repeats, self._zone = repeats, zone
         self._problems: list[Problem] = []
@@ -192,8 +196,8 @@ class SeriesMerger:
                 is_column = part.info.meter and not part.info.meter[-3:].isdecimal()
                 apart = "if each file is a household, add --set households=one; otherwise "
                 remedy = verbatim(
-                    f"{apart if is_column else ''}"
-                    'give only the right file, or set profiles.duplicates = "first" or "last"'
+                    f"{apart if is_column else ''}give only the right file, or "
+                    + self._names.advise("duplicates", "first", "last")
                 ).in_browser(
                     Message(
                         "upload only the right file, or choose which one counts under “Reading "

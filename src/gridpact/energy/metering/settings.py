@@ -48,7 +48,6 @@ _CHOICES = {
 }
 _COLUMN_KEYS = ("time", "meter", "value", "import", "export", "quality")
 _KEYS = (*_CHOICES, "profile", "time_zone", "highest_w", *(f"{k}_column" for k in _COLUMN_KEYS))
-_ADVICE = re.compile(r'\bset profiles\.(\w+) = "([^"]*)"(?: or "([^"]*)")?')
 
 
 def read_policy(settings: Mapping[str, str]) -> DataPolicy:
@@ -151,20 +150,3 @@ def list_settings(source: ProfileSource) -> dict[str, str]:
         "highest_w": None if policy.highest_w is None else str(policy.highest_w),
     }
     return {key: value for key, value in settings.items() if value}
-
-
-def advise_options(message: str) -> str:
-    """Rewrite a message's advice on scenario keys as `--set` options.
-
-    >>> advise_options('add them, or set profiles.gaps = "substitute"')
-    'add them, or add --set gaps=substitute'
-    >>> advise_options('set profiles.unit = "kwh" or "wh"')
-    'add --set unit=kwh or --set unit=wh'
-    """
-
-    def format_options(match: re.Match[str]) -> str:
-        values = filter(None, match.groups()[1:])
-        return "add " + " or ".join(f"--set {match[1]}={value}" for value in values)
-
-    message = re.sub(r"\bset profiles\.(\w+) to\b", r"add --set \1=... with", message)
-    return re.sub(r"\bprofiles\.(\w+)", r"--set \1=...", _ADVICE.sub(format_options, message))

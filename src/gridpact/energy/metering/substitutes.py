@@ -104,11 +104,11 @@ def substitute_in_window(
     if policy.leave_gaps or not len(gaps):
         energy.wh[gaps], energy.flags[gaps] = 0, Flag.MISSING
         return note, ""
-    remedy = 'add them, or set profiles.gaps = "substitute"'
+    remedy = f"add them, or {policy.names.advise('gaps', 'substitute')}"
     if policy.substitute_gaps:
         remedy = (
-            "there is no week or day before to substitute them from: add them, or set "
-            'profiles.gaps = "leave"'
+            "there is no week or day before to substitute them from: add them, or "
+            + policy.names.advise("gaps", "leave")
         )
     if not len(covered) or gaps[0] < covered[0] or gaps[-1] > covered[-1]:
         remedy += "; if its member joins or leaves, set `from` or `to`"

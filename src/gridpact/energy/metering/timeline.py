@@ -60,7 +60,7 @@ class Track:
     """Rows in the hour that the clocks skip, for files whose days always have 24 hours."""
 
 
-def has_month_first(labels: TextColumn, stated: bool | None, file: str) -> bool:
+def has_month_first(labels: TextColumn, stated: bool | None, problems: ProblemLog) -> bool:
     """Return whether the file's dates have the month first.
 
     Raises:
@@ -68,12 +68,12 @@ def has_month_first(labels: TextColumn, stated: bool | None, file: str) -> bool:
     """
     if stated is not None:
         return stated
-    remedy = verbatim('set profiles.dates = "day_first" or "month_first"').in_browser(
+    remedy = verbatim(problems.names.advise("dates", "day_first", "month_first")).in_browser(
         Message("choose the order of dates under “Reading options”")
     )
     # The first row comes first, so that the message shows it as its example.
     texts = [labels[0], *labels.texts] if len(labels.codes) else []
-    return require_month_first(texts, file, remedy)
+    return require_month_first(texts, problems.file, remedy)
 
 
 class Timeline:
@@ -102,7 +102,7 @@ class Timeline:
             Clock,
             label=rules.label,
             reach_s=max(3600, slot_s),
-            month_first=has_month_first(labels, rules.month_first, problems.file),
+            month_first=has_month_first(labels, rules.month_first, problems),
         )
         self._clock = create_clock(UTC if rules.fixed_day else rules.zone)
         texts = pl.Series(labels.texts, dtype=pl.String)
@@ -231,8 +231,8 @@ class Timeline:
             self._note_guess(rows[pair], int(times[pair].min()))
         for row in rows[nonexistent].tolist():
             remedy = verbatim(
-                "write times with an offset, or set profiles.time_zone to the fixed offset that "
-                f"the file uses{self.drop_hint}"
+                f"write times with an offset, or {self.problems.names.advise('time_zone')} "
+                f"the fixed offset that the file uses{self.drop_hint}"
             ).in_browser(
                 Message("choose the file's fixed offset as the time zone under “Reading options”")
             )
@@ -353,7 +353,8 @@ class Timeline:
         place = self.problems.name_row(int(self.layout.rows.lines[previous]))
         if step_s == 0:
             remedy = verbatim(
-                'remove one of them, or set profiles.duplicates = "first" or "last"'
+                "remove one of them, or "
+                + self.problems.names.advise("duplicates", "first", "last")
             ).in_browser(Message("remove one of them, or choose one under “Reading options”"))
             return Message(
                 "{time} is the time of {row} again; {remedy}", time=time, row=place, remedy=remedy
@@ -385,8 +386,8 @@ class Timeline:
         hint: str | Message = ""
         if not rules.fixed_day and self._offset_s(start_s - 1) > self._offset_s(start_s + length_s):
             hint = verbatim(
-                "clocks are set back here: if the file does not follow them, set "
-                "profiles.time_zone to its fixed offset"
+                "clocks are set back here: if the file does not follow them, "
+                f"{self.problems.names.advise('time_zone')} its fixed offset"
             ).in_browser(
                 Message(
                     "clocks are set back here: if the file does not follow them, choose its fixed "
@@ -400,9 +401,9 @@ class Timeline:
             time=self.layout.labels[row],
             start=start,
         )
-        remedy = verbatim('add them, or set profiles.gaps = "substitute"').in_browser(
-            Message("add them")
-        )
+        remedy = verbatim(
+            f"add them, or {self.problems.names.advise('gaps', 'substitute')}"
+        ).in_browser(Message("add them"))
         return join_messages("; ", fault, hint, remedy)
 
     def _report(self, row: int, message: Message) -> None:

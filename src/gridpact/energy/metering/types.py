@@ -7,6 +7,7 @@ from enum import IntEnum
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.core.errors import InputError
+from gridpact.core.model.profiles import SettingNames
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.profile import ALLOCATIONS, Role
 
@@ -66,6 +67,8 @@ class ReadOptions:
     """The community's own ids, if known. Earlier messages with another id are ignored."""
     parsed: Mapping[Path, Sequence[LoadCurve]] = field(default_factory=dict)
     """The content of messages that the caller has already read."""
+    names: SettingNames = SettingNames.OPTIONS
+    """The spelling of settings in messages."""
     asks_about_zones: bool = True
     """Whether a file's own zone raises a question, or just applies if its profile has none."""
     file_settings: Mapping[str, Mapping[str, str]] | None = None

@@ -7,6 +7,7 @@ from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, Translatable
+from gridpact.core.model.profiles import SettingNames
 from gridpact.core.text.translation import Message, Plain
 
 if TYPE_CHECKING:
@@ -31,6 +32,7 @@ class ProblemLog:
         self.unit = unit
         """Term for a position in the file: `line` for text, or `row` for a table."""
         self.count = 0
+        self.names = SettingNames.KEYS
         self.skips_short_rows: bool | None = None
         """Whether rows with too few fields are skipped; None if no setting could allow that."""
         self.skipped_lines: list[int] = []

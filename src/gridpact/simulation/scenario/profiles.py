@@ -12,6 +12,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import ProfileLayout, Profiles, ProfileSource, Quality
 from gridpact.core.model.assets import utc_text
+from gridpact.core.model.profiles import SettingNames
 from gridpact.core.registry import MARKETS
 from gridpact.energy.metering.import_warnings import list_quality_warnings, more_fed_in
 from gridpact.energy.metering.substitutes import LOOK_BACK_DAYS
@@ -121,8 +122,8 @@ def coverage_problems(
     source = scenario.profiles
     if not (isinstance(source, ProfileSource) and source.policy.split_evenly):
         midnights = [*(midnight for midnight, _ in bounds), last_s, needed_s]
-        of_file = isinstance(source, ProfileSource) and bool(source.files)
-        problem = _check_alignment(scenario, midnights, start_s, interval_s, of_file=of_file)
+        names = source.policy.names if isinstance(source, ProfileSource) and source.files else None
+        problem = _check_alignment(scenario, midnights, start_s, interval_s, names)
         if problem is not None:
             return [problem]
     if start_s <= needed_s and last_s <= end_s:
@@ -143,8 +144,7 @@ def _check_alignment(
     midnights: Sequence[int],
     start_s: int,
     interval_s: int,
-    *,
-    of_file: bool,
+    names: SettingNames | None,
 ) -> Problem | None:
     """Report the first midnight inside a profile interval; if there is none, all slots align."""
     inside = [midnight for midnight in midnights if (midnight - start_s) % interval_s]
@@ -153,10 +153,10 @@ def _check_alignment(
     zone = parse_zone(scenario.time_zone)
     day = datetime.fromtimestamp(inside[0], zone).date()
     remedy = "change time_zone"
-    if of_file:
+    if names:
         remedy += (
-            ", give the profiles in shorter intervals, or have each interval divided evenly with "
-            'profiles.split = "even"'
+            ", give the profiles in shorter intervals, or "
+            f"{names.advise('split', 'even')} to divide each interval evenly"
         )
     return Problem(
         "time_zone",

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import dataclasses
 import tempfile
 from collections import defaultdict
 from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 from msgspec.structs import replace
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.model.profiles import ProfileSource, SettingNames
 from gridpact.energy.metering.catalogue import dump_profile, load_bundled_profiles
 from gridpact.energy.metering.detection.answer_scope import split_settings
 from gridpact.energy.metering.detection.channels import is_solar, local_hours
@@ -21,7 +23,7 @@ from gridpact.energy.metering.import_warnings import number_of
 from gridpact.energy.metering.modelled_plants import PLANT_MODELS
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.reader import read_meter_files
-from gridpact.energy.metering.settings import POLICY_KEYS, advise_options
+from gridpact.energy.metering.settings import POLICY_KEYS
 from gridpact.energy.metering.types import Flag, ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.simulation.scenario import survey_report as report
@@ -121,7 +123,7 @@ def survey(
         *report.truncate_lines(_list_time_remarks(data.formats)),
         *report.describe_partial_members(draft.participants),
         *report.describe_assumptions(draft.participants),
-        *map(advise_options, repairs),
+        *repairs,
         (
             f"Meter files hold no prices, so the scenario has {', '.join(TARIFF)} EUR per kWh; "
             f"enter yours under [tariff] in {folder / SCENARIO}. Members trade at the midpoint "
@@ -160,11 +162,11 @@ def _load(contents: Mapping[str, str]) -> Profiles:
     with tempfile.TemporaryDirectory() as folder:
         for name, text in contents.items():
             Path(folder, name).write_text(text, encoding="utf-8")
-        try:
-            return load_profiles(load_scenario(Path(folder, SCENARIO)))
-        except InputError as error:
-            problems = [Problem(p.where, advise_options(p.message)) for p in error.problems]
-            raise InputError(problems) from None
+        scenario = load_scenario(Path(folder, SCENARIO))
+        source = cast("ProfileSource", scenario.profiles)
+        policy = dataclasses.replace(source.policy, names=SettingNames.OPTIONS)
+        source = dataclasses.replace(source, policy=policy)
+        return load_profiles(dataclasses.replace(scenario, profiles=source))
 
 
 def _find_whole_days(data: MeterData, series: Iterable[MeterSeries]) -> range:

@@ -200,8 +200,8 @@ def test_coarser_readings_are_divided_only_when_declared(tmp_path: Path) -> None
     (found,) = village.refusal(text)
     assert found == (
         "meters.csv: its rows are 3600 s apart, but slot_length_s is 900; allowed: the same or "
-        "shorter; set slot_length_s = 3600, give the file in intervals of 900 s, or have each "
-        'interval divided evenly with profiles.split = "even"'
+        "shorter; set slot_length_s = 3600, give the file in intervals of 900 s, or "
+        'set profiles.split = "even" to divide them evenly'
     )
     village.keys |= {"split": '"even"'}
     profiles = village.load()

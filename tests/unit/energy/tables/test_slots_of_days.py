@@ -193,8 +193,8 @@ def test_validate_names_the_midnight_inside_an_interval(tmp_path: Path) -> None:
     assert str(found) == (
         "time_zone: midnight of 2024-06-01 in Asia/Kolkata is 2024-05-31 18:30Z, inside an "
         "interval of 3600 s of the profiles; allowed: days that begin with an interval; change "
-        "time_zone, give the profiles in shorter intervals, or have each interval divided evenly "
-        'with profiles.split = "even"'
+        "time_zone, give the profiles in shorter intervals, or "
+        'set profiles.split = "even" to divide each interval evenly'
     )
     made.keys["split"] = '"even"'
     assert check_scenario(made.write()).problems == ()

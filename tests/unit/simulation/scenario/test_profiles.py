@@ -398,8 +398,8 @@ def test_wrong_interval_is_one_problem(refusal: Callable[..., list[str]]) -> Non
     assert messages == [
         (
             "meters.csv: its rows are 3600 s apart, but slot_length_s is 900; allowed: the same or "
-            "shorter; set slot_length_s = 3600, give the file in intervals of 900 s, or have each "
-            'interval divided evenly with profiles.split = "even"'
+            "shorter; set slot_length_s = 3600, give the file in intervals of 900 s, or "
+            'set profiles.split = "even" to divide them evenly'
         )
     ]
 
