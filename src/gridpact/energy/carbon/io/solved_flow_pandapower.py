@@ -263,7 +263,8 @@ class _ResultReader:
             limited = min(max(result if is_dispatched else values[0], low), high)
             if not any(_is_equal(result, x) for x in (limited, *(() if is_dispatched else values))):
                 wanted = f"{low:.7g} to {high:.7g}" if is_dispatched else f"{values[0]:.7g}"
-                self._note_change(row, f"has {column} = {wanted}, but its result is {result:.7g}")
+                unit = "MW" if column == "p_mw" else "Mvar"
+                self._note_change(row, f"has {wanted} {unit}, but its result is {result:.7g}")
         # A generator at its reactive limit cannot hold its voltage.
         limits = (row.number(f"{end}_q_mvar", math.inf) for end in ("min", "max"))
         is_free = is_optimal or not self._is_ac or any(_is_equal(power.imag, q) for q in limits)
