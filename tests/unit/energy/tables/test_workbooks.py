@@ -335,7 +335,9 @@ def test_distant_cell_in_a_sheet_without_a_range_is_refused_unread(tmp_path, mon
     remove_range(path)
     add_picture(path)
     monkeypatch.setattr("gridpact.energy.tables.sheet_process.convert_in_child", None)
-    assert_too_large(path)
+    with pytest.raises(InputError) as refusal:
+        open_table(path)
+    assert isinstance(refusal.value.problems[0], limits.SizeProblem)
 
 
 @pytest.mark.parametrize("end", ["\n", "\r", "\r\n"])
