@@ -33,7 +33,10 @@ def test_edited_settings_reach_no_invoiced_day(released, tmp_path, monkeypatch):
         text = re.sub(rf"(?m)^{key} = \S+", f"{key} = {value}", text)
     path.write_text(text, "utf-8")
 
-    RESUME[released.name](folder, "--accept", "first_day_missing", "--accept", "setting_differs")
+    options = ["--accept", "first_day_missing", "--accept", "setting_differs"]
+    if released.name == "trading":
+        options += ["--accept", "retail_without_vat"]
+    RESUME[released.name](folder, *options)
 
     bills = json.loads((folder / "sonnfeld/documents/2024-10/issued.json").read_bytes())
     lines = [line for bill in bills for item in bill["documents"] for line in item["lines"]]
