@@ -6,6 +6,7 @@ from gridpact.core.model.allowances import (
     AllowancePolicy,
     AllowanceRule,
     AllowanceStatementResult,
+    EmissionScope,
     LaterAllocation,
 )
 from gridpact.core.model.carbon_allocations import (
@@ -175,6 +176,7 @@ __all__ = [
     "CreditResult",
     "DataPolicy",
     "DeferrablePattern",
+    "EmissionScope",
     "Estimated",
     "FeePayer",
     "Flow",

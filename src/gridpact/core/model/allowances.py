@@ -19,12 +19,24 @@ class AllowanceRule(IntEnum):
     fines go to members with a surplus."""
 
 
+class EmissionScope(IntEnum):
+    """The emissions for which a member must surrender allowances."""
+
+    TRACED = 1
+    """Emissions of its consumption, traced along the power flow."""
+    CONTRACTUAL = 2
+    """Market-based emissions of the energy that it bought."""
+    GENERATED = 3
+    """Direct emissions of its own plant."""
+
+
 class LaterAllocation(IntEnum):
     """Allocation method from the second cycle on. The first cycle allocates equally."""
 
     EQUAL = 1
     BENCHMARK = 2
-    """Allocate in proportion to the member's energy consumption in the previous cycle."""
+    """Allocate in proportion to the member's consumption in the previous cycle, or to its
+    generation if the emissions of plants count."""
     HISTORY = 3
     """Allocate in proportion to the member's emissions in the previous cycle (grandfathering)."""
 
@@ -46,8 +58,7 @@ class AllowancePolicy:
     previous emissions in permille; 0 for equal allocation."""
     fine_micro: int
     """Fine per missing allowance, in micro-currency."""
-    contractual: bool = False
-    """Whether market-based emissions count instead of traced ones."""
+    emissions: EmissionScope = EmissionScope.TRACED
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from gridpact.core.model import (
     ALLOWANCE_AUTHORITY,
@@ -18,6 +18,8 @@ from gridpact.core.model import (
     AllowancePolicy,
     AllowanceRule,
     AllowanceStatementResult,
+    CarbonStatement,
+    EmissionScope,
     LaterAllocation,
     Phase,
     Side,
@@ -36,21 +38,25 @@ from gridpact.ledger.allowances.types import (
     Cycle,
     CycleState,
     Emissions,
+    EmissionsPayload,
     OpenCycle,
     SchemeRules,
     SetAllowanceRules,
+    StateEmissions,
     SurrenderAllowances,
     SurrenderPayload,
     VerifyCycle,
 )
 from gridpact.ledger.goods.types import GoodsOrderPayload, MatchGoods, PlaceGoodsOrder
+from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.simulation.runner.carbon import list_plant_factors
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.codec import Wire
-    from gridpact.core.model import Member, Scenario, Slot
+    from gridpact.core.model import CarbonPolicy, Member, Scenario, Slot
     from gridpact.node.client.submitter import TransactionRequest
     from gridpact.simulation.runner.outbox import Outbox
     from gridpact.simulation.runner.stored_results import RunLedger
@@ -63,6 +69,11 @@ BASES = {
     LaterAllocation.BENCHMARK: Basis.USE,
     LaterAllocation.HISTORY: Basis.HISTORY,
 }
+EMISSIONS = {
+    EmissionScope.TRACED: Emissions.USED,
+    EmissionScope.CONTRACTUAL: Emissions.SUPPLIED,
+    EmissionScope.GENERATED: Emissions.STATED,
+}
 
 
 def scheme_rules(policy: AllowancePolicy) -> SchemeRules:
@@ -70,7 +81,7 @@ def scheme_rules(policy: AllowancePolicy) -> SchemeRules:
     trades = policy.rule is AllowanceRule.TRADING
     return SchemeRules(
         unit_ug=policy.unit_g * UG_PER_G,
-        emissions=Emissions.SUPPLIED if policy.contractual else Emissions.USED,
+        emissions=EMISSIONS[policy.emissions],
         threshold=0,
         fine_micro=policy.fine_micro,
         fine_price_permille=0,
@@ -114,7 +125,10 @@ class AllowanceRun:
         allocation = Allocation(Basis.EQUAL, budget, 0, first, first)
         if number:
             previous = self._day(number - self.policy.cycle_days), self._day(number - 1)
-            allocation = Allocation(BASES[self.policy.later], budget, self.policy.rate, *previous)
+            basis = BASES[self.policy.later]
+            if basis == Basis.USE and self.policy.emissions is EmissionScope.GENERATED:
+                basis = Basis.OUTPUT
+            allocation = Allocation(basis, budget, self.policy.rate, *previous)
         stated = []
         # The ledger's equal shares know no membership dates, so unequal ones must be stated.
         if allocation.basis == Basis.EQUAL and len(set(shares.values())) > 1:
@@ -138,8 +152,11 @@ class AllowanceRun:
         cycle, days = self._find_cycle(number)
         if number != days[-1]:
             return
+        declared = []
+        if self.policy.emissions is EmissionScope.GENERATED:
+            declared = await self._declare_emissions(cycle, days)
         verified = self._by_authority(Kind.VERIFY_CYCLE, VerifyCycle(self.scheme, cycle, 0))
-        await self.outbox.submit_checked([verified])
+        await self.outbox.submit_checked([*declared, verified])
         await self.outbox.move(slots, Phase.FINAL)
         if self.policy.rule is AllowanceRule.TRADING:
             # A bid that its member cannot fund is rejected; the member is fined at closing.
@@ -153,6 +170,25 @@ class AllowanceRun:
         closed = self._by_authority(Kind.CLOSE_CYCLE, CloseCycle(self.scheme, cycle, 0))
         await self.outbox.submit_checked([closed])
         await self.outbox.move(slots, Phase.FINAL)
+
+    async def _declare_emissions(self, cycle: int, days: range) -> list[TransactionRequest]:
+        """Declare each plant's output in the cycle's carbon statements times its emission factor.
+
+        Source: [XIONG23], 4.2.5. Ours: the paper does not say how emissions are determined.
+        """
+        members, rules = self.scenario.members, cast("CarbonPolicy", self.scenario.carbon).rules
+        factors = list_plant_factors(self.scenario, rules)
+        factors = factors or [rules.generation_mg_per_kwh] * len(members)
+        transactions = []
+        for member, mg_per_kwh in zip(members, factors, strict=True):
+            name = member.participant_id
+            keys = [carbon_key(name, self._day(number)) for number in days]
+            values = await self.outbox.engine.values(keys)
+            output_wh = sum(day.generated_wh for day in values if isinstance(day, CarbonStatement))
+            body = StateEmissions(self.scheme, cycle, name, 0)
+            payload = EmissionsPayload(output_wh * mg_per_kwh)
+            transactions.append(self._by_authority(Kind.EMISSIONS, body, payload))
+        return transactions
 
     def _find_cycle(self, number: int) -> tuple[int, range]:
         """Return the number and the days of the cycle that includes a day of the run."""

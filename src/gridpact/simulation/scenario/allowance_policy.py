@@ -4,7 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.core.model import ALLOWANCE_AUTHORITY, AllowancePolicy, AllowanceRule, LaterAllocation
+from gridpact.core.model import (
+    ALLOWANCE_AUTHORITY,
+    AllowancePolicy,
+    AllowanceRule,
+    EmissionScope,
+    LaterAllocation,
+)
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.simulation.scenario.price_level import scale_default
 
@@ -21,8 +27,7 @@ LATER = {
     "benchmark": LaterAllocation.BENCHMARK,
     "history": LaterAllocation.HISTORY,
 }
-CONTRACTUAL = {"traced": False, "contractual": True}
-"""Whether each `emissions` choice uses market-based rather than traced carbon."""
+SCOPES = {scope.name.lower(): scope for scope in EmissionScope}
 RATES = {
     "benchmark_mg_per_kwh": LaterAllocation.BENCHMARK,
     "history_permille": LaterAllocation.HISTORY,
@@ -74,7 +79,7 @@ def read_allowances(
         fine_micro=table.integer(
             "fine_micro", 0, QUANTITY_MAX, default=scale_default(FINE_MICRO, price_scale)
         ),
-        contractual=table.choice("emissions", CONTRACTUAL, default="traced"),
+        emissions=table.choice("emissions", SCOPES, default="traced"),
     )
     table.finish()
     return policy

@@ -8,10 +8,11 @@ from datetime import date
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace as replace_fields
 from tests.unit.apps.cli.small_run import CommandResult, call
 from tests.unit.simulation.runner.small_day import FEEDER, Village, run, traced
 
-from gridpact.core.model import AllowancePolicy, AllowanceRule, LaterAllocation
+from gridpact.core.model import AllowancePolicy, AllowanceRule, EmissionScope, LaterAllocation
 from gridpact.core.text.amounts import money_with_code
 from gridpact.ledger.allowances import cycle_close
 from gridpact.node import audit_ledger, export_participant
@@ -84,6 +85,34 @@ def test_members_get_allowances_for_their_own_days(tmp_path, cycle_days, days):
     assert not list_implausible_values(scenario)
     (warning,) = list_implausible_values(replace(scenario, allowances=TRADING))
     assert warning.startswith("allowances.allocation")
+
+
+@pytest.mark.parametrize("later", list(LaterAllocation))
+def test_later_allocations_follow_the_plants_if_their_emissions_count(tmp_path, later):
+    rate = {LaterAllocation.BENCHMARK: 20_000, LaterAllocation.HISTORY: 500}.get(later, 0)
+    policy = replace(TRADING, emissions=EmissionScope.GENERATED, later=later, rate=rate)
+    scenario = traced(tmp_path)
+    carbon = replace(
+        scenario.carbon, rules=replace_fields(scenario.carbon.rules, generation_mg_per_kwh=40_000)
+    )
+    scenario = replace(
+        scenario, first_day=date(2024, 3, 8), days=2, carbon=carbon, allowances=policy
+    )
+    village = run(scenario, tmp_path)
+    output_wh = {
+        (row.participant_id, 1 + (row.day == "2024-03-09")): row.statement.generated_wh
+        for row in village.result.carbon.statements
+    }
+    assert min(output_wh.values()) == 0 < max(output_wh.values())
+    rows = {(row.participant_id, row.cycle): row for row in village.result.allowance_statements}
+    assert {key: row.emitted_ug for key, row in rows.items()} == {
+        key: 40_000 * wh for key, wh in output_wh.items()
+    }
+    for name in (member.participant_id for member in scenario.members):
+        # Both rates allocate 20 g per kWh of the first day's output.
+        expected = output_wh[name, 1] // 50 if rate else policy.per_member_day
+        assert rows[name, 2].allocated == expected
+    assert audit_ledger(village.ledger).ok
 
 
 def test_debt_carried_to_the_next_cycle_is_counted_once(tmp_path: Path) -> None:
