@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
+import numpy as np
 import polars as pl
 
 from gridpact.apps.api.tracing import Factor, load_series
@@ -67,9 +68,10 @@ def outsource(
 ) -> dict[str, pl.DataFrame]:
     """Let untrusted providers trace the carbon of one snapshot, and arbitrate their results.
 
-    Each provider is a local process that solves masked equations. The job runs on a temporary
-    ledger; `gridpact market outsource` keeps its ledger for an audit. Both need the extra
-    `outsourcing`. A warning names each element of a network that the flow leaves out.
+    Each provider is a local process that solves masked equations and evaluates masked coal curves.
+    The job runs on a temporary ledger; `gridpact market outsource` keeps its ledger for an audit.
+    Both need the extra `outsourcing`. A warning names each element of a network that the flow
+    leaves out.
 
     Args:
         flow: one snapshot, as for `trace`: a solved-flow file, a dictionary of its tables, a
@@ -189,7 +191,7 @@ def _is_list(value: object) -> bool:
 
 
 def build_network(series: FlowSeries) -> Part:
-    """Return the network of a single snapshot, with each active source's intensity.
+    """Return the network of a single snapshot, with each active source's intensity or curve.
 
     Raises:
         InputError: the flow is invalid, or an intensity is not one valid number.
@@ -214,14 +216,20 @@ def build_network(series: FlowSeries) -> Part:
     sources = flow.network.source_ids
     columns = (column[0].tolist() for column in (flow.p_source_mw, lows, highs))
     numbers = []
+    coal_units = {}
     for source, p_mw, low, high in zip(sources, *columns, strict=True):
         if p_mw > 0.0 and low != high:
             problems.append(Problem(f"source {source}", f"{low}..{high} t/MWh; give one number"))
         numbers.append(low if p_mw > 0.0 else 0.0)
+        if unit := series.coal_units.get(source):
+            curve, gross_mw = unit
+            # The intensity differs if a factor, such as `--factor G2=coal`, replaces the curve.
+            if p_mw > 0.0 and low == curve.t_per_mwh(np.array(gross_mw)):
+                coal_units[source] = unit
     if problems:
         raise InputError(problems)
     if series.grid is None:
-        return part_of_flow(flow, numbers)
+        return part_of_flow(flow, numbers, coal_units)
     return GridPart(series.grid, dict(zip(sources, numbers, strict=True)))
 
 

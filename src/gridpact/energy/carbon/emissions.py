@@ -82,6 +82,10 @@ class CoalCurve:
         return intensity
 
 
+CoalUnit = tuple[CoalCurve, float]
+"""A running unit's curve, and its gross output in MW."""
+
+
 @dataclass(frozen=True, slots=True)
 class Factor:
     """Published emission factors of one generation technology."""

@@ -62,6 +62,7 @@ from gridpact.simulation.outsourcing.driver import (
     genesis_of_trace,
 )
 from gridpact.simulation.outsourcing.packages import (
+    FlowPart,
     Part,
     decrypt_part,
     encrypt_part,
@@ -79,6 +80,7 @@ from gridpact.simulation.outsourcing.providers.client import (
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import SolvedFlow
+    from gridpact.energy.carbon.emissions import CoalUnit
     from gridpact.energy.carbon.masking.problem import Problem as Equations
     from gridpact.energy.carbon.masking.problem import Rates
 
@@ -87,8 +89,6 @@ CHAINS = "chains"
 """Names of the entries in a run's folder."""
 STAGE_SLOTS = 4
 """Time allowed for each stage, in slots of market time."""
-UNITS = ()
-"""Generating units whose coal curves providers evaluate: none, as all intensities are given."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,6 +265,8 @@ class _JobSimulation:
     """The grid operator's deposit."""
     number: int = 0
     """Nonce of the transaction that requested the job."""
+    coal_units: dict[str, CoalUnit] = field(default_factory=dict)
+    """Units whose curves the providers evaluate, by source id, in the order of their answers."""
     answers: dict[int, Answer] = field(default_factory=dict)
     """Unmasked tracing results, by their index in the job's `runs`."""
     steps: list[JobStep] = field(default_factory=list)
@@ -352,13 +354,17 @@ class _JobSimulation:
         keys = self.driver.wallet.keys.pair(GRID_COMPANY)
         paths = (self.folder / PACKAGES / f"{name}.box" for name in self.parts)
         parts = [decrypt_part(path.read_bytes(), *keys) for path in paths]
-        flow, factors = join_parts([*parts, self.own] if self.own else parts).solve()
+        whole = join_parts([*parts, self.own] if self.own else parts)
+        if isinstance(whole, FlowPart):
+            self.coal_units = {name: unit for _, name, unit in whole.coal_units}
+        flow, factors = whole.solve()
         problem = problem_of(flow)
-        return problem, build_verifier(problem, UNITS), flow, factors
+        return problem, build_verifier(problem, list(self.coal_units.values())), flow, factors
 
     async def _work(self, job: TraceJob, problem: Equations) -> bool:
         """Have each assigned provider compute its pending result; return whether all delivered."""
         terms = Terms(timeout_s=self.terms.timeout_s)
+        units = list(self.coal_units.values())
         pending = [
             (place, run.provider)
             for place, run in enumerate(job.runs)
@@ -367,9 +373,10 @@ class _JobSimulation:
 
         async def one(place: int, name: str) -> tuple[str, bytes, bytes] | None:
             if name == CENTRE:
-                answer = self.answers[place] = compute_in_house(problem, UNITS)
-                return GRID_COMPANY, sha256(b"in the clear"), sha256(answer.x_mw.tobytes())
-            reply = await hire(problem, UNITS, self.providers[name], terms)
+                answer = self.answers[place] = compute_in_house(problem, units)
+                data = answer.x_mw.tobytes() + answer.t_per_mwh.tobytes()
+                return GRID_COMPANY, sha256(b"in the clear"), sha256(data)
+            reply = await hire(problem, units, self.providers[name], terms)
             if reply is None or (decoded := reply.unmask()) is None:
                 return None
             self.answers[place] = decoded
@@ -408,8 +415,10 @@ class _JobSimulation:
     ) -> None:
         """Publish the hash of all carbon rates, and send each substation only its own rates."""
         network = flow.network
-        x_mw = self.answers[job.stands].x_mw
-        rates = self.result = carbon_rates(problem, x_mw, np.array(factors))
+        answer = self.answers[job.stands]
+        t_per_mwh = np.array(factors)
+        t_per_mwh[[network.source_ids.index(name) for name in self.coal_units]] = answer.t_per_mwh
+        rates = self.result = carbon_rates(problem, answer.x_mw, t_per_mwh)
         loads = dict(zip(network.bus_ids, rates.load.tolist(), strict=True))
         branches = {
             name: (name, rate, loss)

@@ -7,7 +7,7 @@ Ours: packages of an already solved flow hold the active power at both ends of e
 from __future__ import annotations
 
 from collections import ChainMap, deque
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -23,6 +23,7 @@ from nacl.bindings import (
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowNetwork, SolvedFlow
 from gridpact.core.model.grid import Network
+from gridpact.energy.carbon.emissions import CoalUnit
 from gridpact.energy.carbon.io.solved_flow_grid import solve_nominal
 
 PLACES = {
@@ -42,11 +43,14 @@ class FlowPart(msgspec.Struct, frozen=True, tag=True):
 
     buses: list[str]
     sources: list[tuple[str, str, int, float, float]]
-    """One (bus, id, `SourceKind`, power in MW, intensity in t/MWh) for each source."""
+    """One (bus, id, `SourceKind`, power in MW, intensity in t/MWh) for each source. The intensity
+    of a source in `coal_units` is 0, because the job computes it."""
     loads: list[tuple[str, str, int, float]]
     """One (bus, id, `LoadKind`, power in MW) for each load."""
     lines: list[tuple[str, str, str, float, float]]
     """One (bus, id, other bus, MW entering at this bus, MW entering at the other) per branch."""
+    coal_units: list[tuple[str, str, CoalUnit]] = []
+    """One (bus, id, unit) for each source whose intensity follows from its coal curve."""
 
     @property
     def branches(self) -> Iterator[tuple[str, str, str]]:
@@ -60,6 +64,7 @@ class FlowPart(msgspec.Struct, frozen=True, tag=True):
             [row for row in self.sources if row[0] in buses],
             [row for row in self.loads if row[0] in buses],
             [row for row in self.lines if row[0] in buses],
+            [row for row in self.coal_units if row[0] in buses],
         )
 
     def solve(self) -> tuple[SolvedFlow, list[float]]:
@@ -129,12 +134,15 @@ class GridPart(msgspec.Struct, frozen=True, tag=True):
 Part = FlowPart | GridPart
 
 
-def part_of_flow(flow: SolvedFlow, t_per_mwh: Sequence[float]) -> FlowPart:
+def part_of_flow(
+    flow: SolvedFlow, t_per_mwh: Sequence[float], coal_units: Mapping[str, CoalUnit] | None = None
+) -> FlowPart:
     """Convert the first snapshot of a solved flow to a `FlowPart` that covers the whole network.
 
     Args:
         flow: a solved flow.
         t_per_mwh: intensity of each source; arbitrary for sources that are off.
+        coal_units: the sources whose curves replace these intensities, by id.
     """
     network = flow.network
     # A package holds only plain strings, but ids from a data frame may be numbers or numpy strings.
@@ -146,11 +154,16 @@ def part_of_flow(flow: SolvedFlow, t_per_mwh: Sequence[float]) -> FlowPart:
     loads = names[network.load_bus].tolist(), load_ids.tolist(), network.load_kind.tolist()
     lines = names[network.from_bus].tolist(), branch_ids.tolist(), names[network.to_bus].tolist()
     ends = flow.p_from_mw[0].tolist(), flow.p_to_mw[0].tolist()
+    units = coal_units or {}
+    given = [
+        0.0 if name in units else value for name, value in zip(sources[1], t_per_mwh, strict=True)
+    ]
     return FlowPart(
         names.tolist(),
-        list(zip(*sources, flow.p_source_mw[0].tolist(), t_per_mwh, strict=True)),
+        list(zip(*sources, flow.p_source_mw[0].tolist(), given, strict=True)),
         list(zip(*loads, flow.p_load_mw[0].tolist(), strict=True)),
         list(zip(*lines, *ends, strict=True)),
+        [(bus, name, units[name]) for bus, name, _ in zip(*sources, strict=True) if name in units],
     )
 
 

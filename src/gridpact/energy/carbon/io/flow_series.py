@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, FlowNetwork
     from gridpact.core.model.grid import Network
     from gridpact.energy.carbon import Store
+    from gridpact.energy.carbon.emissions import CoalUnit
     from gridpact.energy.carbon.io.intensity_series import IntensitySeries
 
 KIND_NAMES = {"import": SourceKind.IMPORT, "generation": SourceKind.GENERATION}
@@ -81,6 +82,8 @@ class FlowSeries:
     complete only after `parts` has been read."""
     grid: Network | None = None
     """The network, if the flows were solved from its nominal loads."""
+    coal_units: Mapping[str, CoalUnit] = field(default_factory=dict)
+    """Running sources to which the file of a single snapshot gives a coal curve, by id."""
 
 
 def fill_intensities(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.core.model.carbon import FlowToTrace
 from gridpact.energy.carbon import check_flow
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.energy.carbon import Store
+    from gridpact.energy.carbon.emissions import CoalUnit
 
 FORMAT = "gridpact-solved-flow-1"
 _COLUMNS = {
@@ -34,18 +35,28 @@ _COLUMNS = {
 _ID_COLUMNS = frozenset({"id", "bus", "from_bus", "to_bus"})
 
 
+class Snapshot(NamedTuple):
+    """The content of a solved-flow file."""
+
+    traceable: FlowToTrace
+    stores: tuple[Store, ...]
+    """Storage units whose carbon content is tracked."""
+    coal_units: Mapping[str, CoalUnit]
+    """Running sources that have a coal curve, by id."""
+
+
 def read_solved_flow(path: Path) -> FlowToTrace:
-    """Read a solved-flow file; use `read_with_stores` to also get the storage states.
+    """Read a solved-flow file; `read_snapshot` also returns its stores and coal curves.
 
     Raises:
         InputError: all problems in the file, by key; otherwise any bus whose power does not
             balance, with the mismatch.
     """
-    return read_with_stores(path)[0]
+    return read_snapshot(path).traceable
 
 
-def read_with_stores(path: Path) -> tuple[FlowToTrace, tuple[Store, ...]]:
-    """Read a solved-flow file and the storage units whose carbon content is tracked.
+def read_snapshot(path: Path) -> Snapshot:
+    """Read a solved-flow file with its stores and coal curves.
 
     Raises:
         InputError: as `read_solved_flow`.
@@ -53,8 +64,8 @@ def read_with_stores(path: Path) -> tuple[FlowToTrace, tuple[Store, ...]]:
     return _decode(read_object(path), path.name)
 
 
-def decode_tables(tables: Mapping[str, Any], name: str) -> tuple[FlowToTrace, tuple[Store, ...]]:
-    """Decode a dictionary with a file's keys, whose tables may be frames, as `read_with_stores`."""
+def decode_tables(tables: Mapping[str, Any], name: str) -> Snapshot:
+    """Decode a dictionary with a file's keys, whose tables may be frames, as `read_snapshot`."""
     values = {
         str(key): _list_rows(value, _COLUMNS.get(key, ()))
         if is_frame(value)
@@ -111,7 +122,7 @@ def _convert_value(value: Any) -> Any:
     return value.tolist() if hasattr(value, "tolist") else value
 
 
-def _decode(values: Mapping[str, Any], name: str) -> tuple[FlowToTrace, tuple[Store, ...]]:
+def _decode(values: Mapping[str, Any], name: str) -> Snapshot:
     findings = Findings(name)
     reader = TableReader(values, findings)
     reader.choice("format", {FORMAT: FORMAT})
@@ -122,4 +133,9 @@ def _decode(values: Mapping[str, Any], name: str) -> tuple[FlowToTrace, tuple[St
     elements, powers = read_elements(findings, reader, TableReader.real)
     traceable = build_flow(elements, powers)
     check_flow(traceable.flow, locate=lambda _: name)
-    return traceable, elements.stores
+    coal_units = {
+        source.source_id: (source.curve, p_mw)
+        for source, p_mw in zip(elements.sources, powers.source_mw[0].tolist(), strict=True)
+        if source.curve is not None and p_mw > 0.0
+    }
+    return Snapshot(traceable, elements.stores, coal_units)

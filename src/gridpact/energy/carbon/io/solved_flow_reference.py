@@ -34,7 +34,7 @@ from gridpact.energy.carbon.io.injections import (
     index_buses,
     read_injections,
 )
-from gridpact.energy.carbon.io.solved_flow import decode_tables, read_with_stores
+from gridpact.energy.carbon.io.solved_flow import decode_tables, read_snapshot
 from gridpact.energy.carbon.io.solved_flow_elements import POLICIES
 from gridpact.energy.carbon.io.solved_flow_grid import flow_to_trace, solve_nominal
 from gridpact.energy.carbon.io.solved_flow_lines import SUFFIX, open_solved_flow_lines
@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import SolvedFlow
     from gridpact.core.model.grid import Bus, PowerFlow
     from gridpact.energy.carbon import Store
+    from gridpact.energy.carbon.emissions import CoalUnit
     from gridpact.energy.carbon.io.intensity_series import IntensitySeries
     from gridpact.energy.grid import GridModel
     from gridpact.energy.grid.pandapower_json import PandapowerNet
@@ -140,20 +141,23 @@ def load_flow_series(
     _reject_injections(options, name)
     excluded: list[str] = []
     grid = None
+    coal_units: Mapping[str, CoalUnit] = {}
     if network is not None:
         flow, grid, intensities = _find_flow(network, options, intensities, excluded)
         stores: tuple[Store, ...] = ()
         unknown = np.full(flow.p_source_mw.shape, np.nan)
         traceable = FlowToTrace(flow, unknown, unknown)
     elif isinstance(reference, str):
-        traceable, stores = read_with_stores(path)
+        traceable, stores, coal_units = read_snapshot(path)
     else:
-        traceable, stores = decode_tables(reference, name)
+        traceable, stores, coal_units = decode_tables(reference, name)
     if options.at_s is not None:
         traceable = replace(traceable, start_s=np.array([options.at_s], dtype=np.int64))
     hours = 1.0 if options.hours is None else options.hours
     parts = fill_intensities(iter([traceable]), stores, intensities, options.hours or 0.0)
-    return FlowSeries(traceable.flow.network, stores, hours, False, parts, excluded, grid)
+    return FlowSeries(
+        traceable.flow.network, stores, hours, False, parts, excluded, grid, coal_units
+    )
 
 
 def _reject_snapshot_options(options: ReadOptions, reason: str) -> None:

@@ -3,10 +3,12 @@
     K' = diag(s) K Q,  T' = Q^-1 T,  zeta' = sz zeta,  theta' = t theta
     w = w' / (s sz),  e = e' / (s sz t)
 
-K has a row (a, b, c) for each unit, T a column (P, 1, 1/P), and theta = eta xi (1 - mu).
+K has a row (a P0, b, c / P0) for each unit, T a column (P / P0, 1, P0 / P), and
+theta = eta xi (1 - mu). Ours: each unit has a secret base power P0 near its output P. In MW, T'
+would show the outputs, and rounding would make honest results wrong for very large or small units.
 
-Known leak: K' equals K up to a change of basis and a factor per unit, and T' equals T up to the
-same basis. A provider can therefore recognise units with equal power or proportional curves.
+Known leak: the masks hide sizes only within `SPREAD`, and five units give away the ratio
+a P : b : c / P of each. `docs/explanation/outsourcing.md` lists all that a provider learns.
 
 Source: [SUN23], section 4.2.2-4.2.3, eq. (23)-(36), reconstructed, as our copy lacks the formulas.
 """
@@ -79,10 +81,12 @@ def mask_curves(
     count = len(curves)
     basis = _draw_basis(bits)
     k = np.array([[c.a, c.b, c.c] for c in curves], dtype=np.float64).reshape(count, 3)
-    t = np.column_stack([p, np.ones(count), 1.0 / p])
     zeta = np.array([c.zeta for c in curves], dtype=np.float64)
     theta = np.array([c.eta * c.xi * (1.0 - c.mu) for c in curves], dtype=np.float64)
-    s, sz, st = (scales(count, bits) for _ in range(3))
+    s, sz, st, p_pu = (scales(count, bits) for _ in range(4))
+    base_mw = p / p_pu
+    k *= np.column_stack([base_mw, np.ones(count), 1.0 / base_mw])
+    t = np.column_stack([p_pu, np.ones(count), 1.0 / p_pu])
     powers: FloatArray = np.linalg.solve(basis, t.T).T.astype(np.float64)
     masked = MaskedCurves(s[:, None] * (k @ basis), powers, sz * zeta, st * theta)
     return masked, CurveMask(s * sz, s * sz * st)

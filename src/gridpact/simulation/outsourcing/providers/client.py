@@ -94,16 +94,24 @@ class AnswerVerifier:
     unit."""
 
     def same(self, one: Answer, other: Answer) -> bool:
-        """Return whether two providers' unmasked tracing results agree."""
-        return same_answer(one, other)
+        """Return whether two providers' unmasked tracing results agree, with correct curves.
+
+        Ours: the curves' masks are only factors, so two providers that both return zeros, or 10 %
+        more, would still agree after unmasking.
+        """
+        return same_answer(one, other) and self._has_right_curves(one)
 
     def right(self, answer: Answer) -> bool:
         """Return whether the solution's residual is small and the curve values are correct."""
+        if not self._has_right_curves(answer):
+            return False
+        return is_right(self.problem, answer.x_mw, secrets.token_bytes)
+
+    def _has_right_curves(self, answer: Answer) -> bool:
         coal, carbon = self.clear
         return (
             difference(answer.coal_t_per_mwh, coal) <= AGREEMENT_TOLERANCE
             and difference(answer.t_per_mwh, carbon) <= AGREEMENT_TOLERANCE
-            and is_right(self.problem, answer.x_mw, secrets.token_bytes)
         )
 
 

@@ -203,6 +203,41 @@ def test_units_that_are_off_have_no_curve(bad: float) -> None:
         mask_curves(CURVES, np.array([1.0]), bits())
 
 
+@pytest.mark.parametrize("size", [1e-9, 1e4])
+def test_masked_curves_do_not_depend_on_the_size_of_a_unit(size: float) -> None:
+    """So a provider cannot learn the output, and rounding cannot make an honest one wrong."""
+    curve = CoalCurve(0.0004, 0.12, 2.5)
+    resized = replace(curve, a=curve.a / size, c=curve.c * size)
+    for seed in range(200):
+        plain, _ = mask_curves([curve], np.array([400.0]), bits(seed))
+        masked, mask = mask_curves([resized], np.array([400.0 * size]), bits(seed))
+        np.testing.assert_allclose(masked.curves, plain.curves, atol=1e-12)
+        np.testing.assert_array_equal(masked.powers, plain.powers)
+        coal, _ = unmask_curves(*price_masked(masked), mask)
+        assert coal == pytest.approx([0.16 + 0.12 + 2.5 / 400], rel=1e-11)
+
+
+def test_five_masked_curves_show_the_shares_of_their_terms() -> None:
+    """The points (p, 1, 1 / p) lie on a plane and a conic, which five of them determine."""
+    curves = [CoalCurve(0.001 * i, 0.1 + 0.01 * i, 7.0 - i) for i in range(1, 6)]
+    p_mw = np.array([400.0, 114.0, 60.0, 250.0, 30.0])
+    masked, _ = mask_curves(curves, p_mw, bits())
+    points, rows = masked.powers, masked.curves
+    plane = np.linalg.lstsq(points, np.ones(5), rcond=None)[0]
+    upper = np.triu_indices(3)
+    conic = np.zeros((3, 3))
+    conic[upper] = np.linalg.svd(points[:, upper[0]] * points[:, upper[1]])[2][-1]
+    dual = np.linalg.inv(conic + conic.T)
+    dual /= plane @ dual @ plane
+    rows = rows / (rows * points).sum(axis=1, keepdims=True)
+    middle = rows @ dual @ plane
+    outer_product = (middle**2 - (rows @ dual * rows).sum(axis=1)) / 4
+    terms = np.array([[c.a * p, c.b, c.c / p] for c, p in zip(curves, p_mw, strict=True)])
+    shares = terms / terms.sum(axis=1, keepdims=True)
+    assert middle == pytest.approx(shares[:, 1], abs=1e-6)
+    assert outer_product == pytest.approx(shares[:, 0] * shares[:, 2], abs=1e-6)
+
+
 def test_malformed_curve_results_are_rejected() -> None:
     masked, mask = mask_curves(CURVES, np.array([1.0, 2.0, 3.0, 4.0]), bits())
     coal, carbon = price_masked(masked)

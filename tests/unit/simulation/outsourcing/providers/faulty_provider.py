@@ -11,13 +11,15 @@ from pathlib import Path
 import msgspec
 import numpy as np
 
-from gridpact.energy.carbon.masking import solve_masked
+from gridpact.energy.carbon.masking import price_masked, solve_masked
 from gridpact.energy.carbon.masking.masks import MaskedProblem
 from gridpact.node.runtime.frames import FrameReader
 from gridpact.simulation.outsourcing.providers.protocol import (
     FRAME_BYTES_MAX,
     Rejection,
     encode_frame,
+    read_task,
+    result_of,
 )
 from gridpact.simulation.outsourcing.providers.worker import answer, serve
 
@@ -93,8 +95,21 @@ def wire(kind: str) -> None:
         sink.flush()
 
 
+def cheat_on_curves() -> None:
+    """Solve the flow correctly, but return 10 % too much coal and carbon."""
+    tasks, sink = FrameReader(FRAME_BYTES_MAX), sys.stdout.buffer
+    while True:
+        task, problem, curves = read_task(tasks.wait(READ))
+        coal, carbon = price_masked(curves)
+        result = result_of(task.number, solve_masked(problem), 1.1 * coal, 1.1 * carbon)
+        sink.write(encode_frame(result))
+        sink.flush()
+
+
 if __name__ == "__main__":
     if sys.argv[1] in SOLVERS:
         serve(READ, sys.stdout.buffer, SOLVERS[sys.argv[1]])
+    elif sys.argv[1] == "curves":
+        cheat_on_curves()
     else:
         wire(sys.argv[1])
