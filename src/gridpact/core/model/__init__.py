@@ -6,7 +6,6 @@ from gridpact.core.model.allowances import (
     AllowancePolicy,
     AllowanceRule,
     AllowanceStatementResult,
-    EmissionScope,
     LaterAllocation,
 )
 from gridpact.core.model.carbon_allocations import (
@@ -176,7 +175,6 @@ __all__ = [
     "CreditResult",
     "DataPolicy",
     "DeferrablePattern",
-    "EmissionScope",
     "Estimated",
     "FeePayer",
     "Flow",

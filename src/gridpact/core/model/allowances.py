@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import IntEnum
+from typing import Literal
 
 ALLOWANCE_AUTHORITY = "allowance-authority"
 """Party id of the authority that allocates allowances in simulated runs."""
+EmissionScope = Literal["traced", "contractual", "generated"]
+"""The emissions that count: traced or market-based ones of consumption, or those of plants."""
 
 
 class AllowanceRule(IntEnum):
@@ -17,17 +20,6 @@ class AllowanceRule(IntEnum):
     PERSONAL = 2
     """Personal carbon accounts: the registry surrenders allowances on the members' behalf, and
     fines go to members with a surplus."""
-
-
-class EmissionScope(IntEnum):
-    """The emissions for which a member must surrender allowances."""
-
-    TRACED = 1
-    """Emissions of its consumption, traced along the power flow."""
-    CONTRACTUAL = 2
-    """Market-based emissions of the energy that it bought."""
-    GENERATED = 3
-    """Direct emissions of its own plant."""
 
 
 class LaterAllocation(IntEnum):
@@ -58,7 +50,7 @@ class AllowancePolicy:
     previous emissions in permille; 0 for equal allocation."""
     fine_micro: int
     """Fine per missing allowance, in micro-currency."""
-    emissions: EmissionScope = EmissionScope.TRACED
+    emissions: EmissionScope = "traced"
 
 
 @dataclass(frozen=True, slots=True)

@@ -374,8 +374,7 @@ class _JobSimulation:
         async def one(place: int, name: str) -> tuple[str, bytes, bytes] | None:
             if name == CENTRE:
                 answer = self.answers[place] = compute_in_house(problem, units)
-                data = answer.x_mw.tobytes() + answer.t_per_mwh.tobytes()
-                return GRID_COMPANY, sha256(b"in the clear"), sha256(data)
+                return GRID_COMPANY, sha256(b"in the clear"), sha256(answer.x_mw.tobytes())
             reply = await hire(problem, units, self.providers[name], terms)
             if reply is None or (decoded := reply.unmask()) is None:
                 return None

@@ -19,7 +19,6 @@ from gridpact.core.model import (
     AllowanceRule,
     AllowanceStatementResult,
     CarbonStatement,
-    EmissionScope,
     LaterAllocation,
     Phase,
     Side,
@@ -70,9 +69,9 @@ BASES = {
     LaterAllocation.HISTORY: Basis.HISTORY,
 }
 EMISSIONS = {
-    EmissionScope.TRACED: Emissions.USED,
-    EmissionScope.CONTRACTUAL: Emissions.SUPPLIED,
-    EmissionScope.GENERATED: Emissions.STATED,
+    "traced": Emissions.USED,
+    "contractual": Emissions.SUPPLIED,
+    "generated": Emissions.STATED,
 }
 
 
@@ -126,7 +125,7 @@ class AllowanceRun:
         if number:
             previous = self._day(number - self.policy.cycle_days), self._day(number - 1)
             basis = BASES[self.policy.later]
-            if basis == Basis.USE and self.policy.emissions is EmissionScope.GENERATED:
+            if basis == Basis.USE and self.policy.emissions == "generated":
                 basis = Basis.OUTPUT
             allocation = Allocation(basis, budget, self.policy.rate, *previous)
         stated = []
@@ -153,7 +152,7 @@ class AllowanceRun:
         if number != days[-1]:
             return
         declared = []
-        if self.policy.emissions is EmissionScope.GENERATED:
+        if self.policy.emissions == "generated":
             declared = await self._declare_emissions(cycle, days)
         verified = self._by_authority(Kind.VERIFY_CYCLE, VerifyCycle(self.scheme, cycle, 0))
         await self.outbox.submit_checked([*declared, verified])

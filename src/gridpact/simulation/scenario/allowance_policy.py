@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, get_args
 
-from gridpact.core.model import (
-    ALLOWANCE_AUTHORITY,
-    AllowancePolicy,
-    AllowanceRule,
-    EmissionScope,
-    LaterAllocation,
-)
+from gridpact.core.model import ALLOWANCE_AUTHORITY, AllowancePolicy, AllowanceRule, LaterAllocation
+from gridpact.core.model.allowances import EmissionScope
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.simulation.scenario.price_level import scale_default
 
@@ -27,7 +22,7 @@ LATER = {
     "benchmark": LaterAllocation.BENCHMARK,
     "history": LaterAllocation.HISTORY,
 }
-SCOPES = {scope.name.lower(): scope for scope in EmissionScope}
+SCOPES = {scope: scope for scope in get_args(EmissionScope)}
 RATES = {
     "benchmark_mg_per_kwh": LaterAllocation.BENCHMARK,
     "history_permille": LaterAllocation.HISTORY,

@@ -12,7 +12,7 @@ from msgspec.structs import replace as replace_fields
 from tests.unit.apps.cli.small_run import CommandResult, call
 from tests.unit.simulation.runner.small_day import FEEDER, Village, run, traced
 
-from gridpact.core.model import AllowancePolicy, AllowanceRule, EmissionScope, LaterAllocation
+from gridpact.core.model import AllowancePolicy, AllowanceRule, LaterAllocation
 from gridpact.core.text.amounts import money_with_code
 from gridpact.ledger.allowances import cycle_close
 from gridpact.node import audit_ledger, export_participant
@@ -90,7 +90,7 @@ def test_members_get_allowances_for_their_own_days(tmp_path, cycle_days, days):
 @pytest.mark.parametrize("later", list(LaterAllocation))
 def test_later_allocations_follow_the_plants_if_their_emissions_count(tmp_path, later):
     rate = {LaterAllocation.BENCHMARK: 20_000, LaterAllocation.HISTORY: 500}.get(later, 0)
-    policy = replace(TRADING, emissions=EmissionScope.GENERATED, later=later, rate=rate)
+    policy = replace(TRADING, emissions="generated", later=later, rate=rate)
     scenario = traced(tmp_path)
     carbon = replace(
         scenario.carbon, rules=replace_fields(scenario.carbon.rules, generation_mg_per_kwh=40_000)

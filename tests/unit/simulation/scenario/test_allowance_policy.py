@@ -9,7 +9,7 @@ import pytest
 from tests.unit.apps.cli.small_run import SCENARIO, write_scenario
 from tests.unit.simulation.runner.small_day import FEEDER
 
-from gridpact.core.model import AllowanceRule, EmissionScope, LaterAllocation
+from gridpact.core.model import AllowanceRule, LaterAllocation
 from gridpact.ledger.allowances.types import Emissions
 from gridpact.simulation.runner.allowances import scheme_rules
 from gridpact.simulation.scenario import check_scenario, load_scenario
@@ -49,7 +49,7 @@ def test_a_budget_counts_traced_carbon_unless_it_says_contractual(tmp_path: Path
     policy = load_scenario(scenario(tmp_path, table)).allowances
     assert policy is not None
     assert scheme_rules(policy).emissions == Emissions.SUPPLIED
-    assert scheme_rules(replace(policy, emissions=EmissionScope.TRACED)).emissions == Emissions.USED
+    assert scheme_rules(replace(policy, emissions="traced")).emissions == Emissions.USED
 
 
 def test_rate_follows_the_allocation_method(tmp_path: Path) -> None:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from gridpact.core.model.carbon import FlowToTrace
-from gridpact.energy.carbon import check_flow
+from gridpact.energy.carbon import Store, check_flow
+from gridpact.energy.carbon.emissions import CoalUnit
 from gridpact.energy.carbon.io.solved_flow_elements import (
     INTENSITY_KEYS,
     build_flow,
@@ -23,9 +24,6 @@ from gridpact.energy.tables.toml_table import Findings, TableReader
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gridpact.energy.carbon import Store
-    from gridpact.energy.carbon.emissions import CoalUnit
-
 FORMAT = "gridpact-solved-flow-1"
 _COLUMNS = {
     "buses": ("id", "load_mw"),
@@ -35,14 +33,8 @@ _COLUMNS = {
 _ID_COLUMNS = frozenset({"id", "bus", "from_bus", "to_bus"})
 
 
-class Snapshot(NamedTuple):
-    """The content of a solved-flow file."""
-
-    traceable: FlowToTrace
-    stores: tuple[Store, ...]
-    """Storage units whose carbon content is tracked."""
-    coal_units: Mapping[str, CoalUnit]
-    """Running sources that have a coal curve, by id."""
+Snapshot = tuple[FlowToTrace, tuple[Store, ...], Mapping[str, CoalUnit]]
+"""A flow, the stores whose carbon is tracked, and the running sources with a coal curve by id."""
 
 
 def read_solved_flow(path: Path) -> FlowToTrace:
@@ -52,7 +44,7 @@ def read_solved_flow(path: Path) -> FlowToTrace:
         InputError: all problems in the file, by key; otherwise any bus whose power does not
             balance, with the mismatch.
     """
-    return read_snapshot(path).traceable
+    return read_snapshot(path)[0]
 
 
 def read_snapshot(path: Path) -> Snapshot:
@@ -138,4 +130,4 @@ def _decode(values: Mapping[str, Any], name: str) -> Snapshot:
         for source, p_mw in zip(elements.sources, powers.source_mw[0].tolist(), strict=True)
         if source.curve is not None and p_mw > 0.0
     }
-    return Snapshot(traceable, elements.stores, coal_units)
+    return traceable, elements.stores, coal_units

@@ -103,9 +103,8 @@ class AnswerVerifier:
 
     def right(self, answer: Answer) -> bool:
         """Return whether the solution's residual is small and the curve values are correct."""
-        if not self._has_right_curves(answer):
-            return False
-        return is_right(self.problem, answer.x_mw, secrets.token_bytes)
+        is_solved = is_right(self.problem, answer.x_mw, secrets.token_bytes)
+        return is_solved and self._has_right_curves(answer)
 
     def _has_right_curves(self, answer: Answer) -> bool:
         coal, carbon = self.clear
