@@ -7,7 +7,13 @@ from collections.abc import Iterator
 
 from tools.reference.markdown import format_table, read_constant_docstrings
 
-from gridpact.simulation.reports.export import bill_columns, carbon_columns, columns, device_columns
+from gridpact.simulation.reports.export import (
+    bill_columns,
+    carbon_columns,
+    columns,
+    consensus_columns,
+    device_columns,
+)
 from gridpact.simulation.reports.export.table_files import TABLES
 
 _ENTRY = re.compile(r"(?m)^    (?=\S)")
@@ -17,7 +23,7 @@ _ENTRY = re.compile(r"(?m)^    (?=\S)")
 def describe_run_tables() -> Iterator[str]:
     """Yield a section for each table, with all its columns and the meanings that it gives."""
     docstrings = {}
-    for module in (columns, bill_columns, carbon_columns, device_columns):
+    for module in (columns, bill_columns, carbon_columns, device_columns, consensus_columns):
         docstrings |= read_constant_docstrings(module)
     for table in (*TABLES, columns.ORDERS):
         summary, _, entries = docstrings[table.name.upper()].partition("\n\nColumns:\n")

@@ -127,16 +127,41 @@ REPLICA_ENGINES = tuple(name for name, engine in ENGINES.items() if engine.proto
 """Engines that run a gridpact replica."""
 VALIDATORS_MAX = 16
 """Maximum number of validator processes that a run or a test network starts on one machine."""
+PAPER_ENGINES = ("raft", "weighted-raft", "sdbft", "score-dpos")
+"""Engines whose protocol the simulator also has in the profile `paper`."""
+VOTERS = range(3, 101)
+"""Numbers of voters with which a protocol can be simulated."""
+VOTERS_DEFAULT = 30
+"""Number of members that vote in a replay at most, unless it is set. Source: [XIONG23], 5.1."""
 
 
-def check_engine(engine: str, validators: int | None, prefix: str = "") -> list[Problem]:
+def check_engine(
+    engine: str, validators: int | None, prefix: str = "", profile: str | None = None
+) -> list[Problem]:
     """Return the problems of a run's engine and validators; `prefix` precedes their names."""
     if engine not in ENGINES:
         return [Problem(f"{prefix}engine", f"{engine!r} is not one of: {', '.join(ENGINES)}")]
+    if profile is not None:
+        return _check_replay(engine, validators, prefix, profile)
     if ENGINES[engine].network and validators is not None and not 1 <= validators <= VALIDATORS_MAX:
         message = f"{shown(validators)} is not in 1..{VALIDATORS_MAX} for {engine}"
         return [Problem(f"{prefix}validators", message)]
     return []
+
+
+def _check_replay(engine: str, voters: int | None, prefix: str, profile: str) -> list[Problem]:
+    problems = []
+    engines = {"paper": PAPER_ENGINES, "hardened": REPLICA_ENGINES}
+    if profile not in engines:
+        message = f"{shown(profile)} is not one of: {', '.join(engines)}"
+        problems.append(Problem(f"{prefix}profile", message))
+    elif engine not in engines[profile]:
+        message = f"{engine} has no profile {profile}; choose one of: {', '.join(engines[profile])}"
+        problems.append(Problem(f"{prefix}engine", message))
+    if voters is not None and voters not in VOTERS:
+        message = f"{shown(voters)} is not in {VOTERS[0]}..{VOTERS[-1]} for a simulated protocol"
+        problems.append(Problem(f"{prefix}validators", message))
+    return problems
 
 
 @cache

@@ -11,15 +11,15 @@ from typing import Any
 import numpy as np
 import polars as pl
 
-from gridpact.consensus.engines import REPLICA_ENGINES
+from gridpact.consensus.engines import PAPER_ENGINES, REPLICA_ENGINES, VOTERS
 from gridpact.consensus.raft import Profile
 from gridpact.core.arguments import read_labels
 from gridpact.core.errors import InputError, Problem
 from gridpact.lab.studies.delegates.reputation import Rules, malicious_share
-from gridpact.lab.studies.first_block import PAPER_PROFILES, measure_first_block
+from gridpact.lab.studies.first_block import measure_first_block
 from gridpact.lab.studies.replicas import US_PER_MS
 
-_VALIDATORS = (3, 100)
+_VALIDATORS = (VOTERS[0], VOTERS[-1])
 _ONE_WAY_MS = (0.001, 1000)
 _WEIGHT_MAX = 1000
 """Limit that keeps a scaled weight within the 31 bits of a voter's weight."""
@@ -234,7 +234,7 @@ def _check_runs(runs: int, seed: int) -> Iterator[Problem]:
 def _check_profile(profile: str, protocol: str) -> Iterator[Problem]:
     problems = list(_check_choice("profile", profile, [known.value for known in Profile]))
     yield from problems
-    if not problems and profile == "paper" and _is_engine_except(protocol, PAPER_PROFILES):
+    if not problems and profile == "paper" and _is_engine_except(protocol, PAPER_ENGINES):
         yield Problem("profile", f"{protocol} has no profile 'paper'; pass 'hardened'")
 
 

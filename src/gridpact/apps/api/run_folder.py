@@ -11,6 +11,7 @@ from pathlib import Path
 
 import polars as pl
 
+from gridpact.apps.api.replays import run_with_profile
 from gridpact.core.errors import InputError
 from gridpact.core.files import DATA_BYTES_MAX, read_bytes, write_atomically
 from gridpact.core.model import RunResult, Scenario, SlotResult
@@ -20,6 +21,7 @@ from gridpact.node.launcher import NETWORK
 from gridpact.node.membership.settings import NODE
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.export.columns import SLOTS
+from gridpact.simulation.reports.export.consensus_columns import CONSENSUS
 from gridpact.simulation.reports.export.device_columns import DEVICE_SLOTS
 from gridpact.simulation.reports.export.table_files import (
     TABLES,
@@ -32,7 +34,7 @@ from gridpact.simulation.reports.member.page import FOLDER as MEMBERS
 from gridpact.simulation.reports.member.page import page_name, write_members
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.reports.summary import run_json
-from gridpact.simulation.runner import moved_to, run_scenario
+from gridpact.simulation.runner import moved_to
 from gridpact.simulation.runner.stored_results import keep_ledgers_open
 from gridpact.simulation.runner.trade_log import TradeLog
 
@@ -54,6 +56,7 @@ def run_into_folder(
     started: float | None = None,
     engine: str = EMBEDDED,
     validators: int | None = None,
+    profile: str | None = None,
     trade_log: TradeLog | None = None,
 ) -> tuple[RunResult, dict[str, object]]:
     """Run a scenario and write all its results into a folder.
@@ -64,6 +67,7 @@ def run_into_folder(
         progress: called after each slot.
         engine: the consensus engine that orders the transactions.
         validators: number of validators; None uses the default of `gridpact run`.
+        profile: if given, the members vote in a simulation of the engine's protocol.
         started: `time.perf_counter()` at the start of the run, if that preceded this call.
         trade_log: receives all orders and trades.
 
@@ -77,12 +81,13 @@ def run_into_folder(
     began = time.perf_counter() if started is None else started
     folders, unlisted = (LEDGER, f"{NETWORK}/*"), _guess_outputs(target)
     with replace_output(target, COMMAND, folders=folders, unlisted=unlisted) as aside:
-        result = run_scenario(
+        result = run_with_profile(
             scenario,
             aside / LEDGER,
             progress,
             engine=engine,
             validators=validators,
+            profile=profile,
             trade_log=trade_log,
         )
         if result.ledger.path is None:
@@ -119,7 +124,8 @@ def list_outputs(folder: Path, participant: str) -> list[str]:
 def _guess_outputs(folder: Path) -> Iterator[str]:
     """Yield the paths that a run of a release before 0.4 wrote without listing them."""
     yield from (MANIFEST, LEDGER, REPORT, "report.md", "bills.csv", "slots.csv", "bills.xlsx")
-    yield from (f"tables/{table.name}.parquet" for table in TABLES if table is not DEVICE_SLOTS)
+    later = DEVICE_SLOTS, CONSENSUS
+    yield from (f"tables/{table.name}.parquet" for table in TABLES if table not in later)
     # Users keep their grid models in a folder of this name too.
     homes = (folder / NETWORK).glob(f"validator-*/{NODE}")
     yield from (f"{NETWORK}/{path.parent.name}" for path in homes)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from gridpact.apps.api.functions import Function, Strategies, add_functions, hide_frames
+from gridpact.apps.api.replays import run_with_profile
 from gridpact.apps.api.results import Result
 from gridpact.apps.api.run_folder import LEDGER, run_into_folder
 from gridpact.apps.api.version_notice import note_old_version
@@ -24,7 +25,6 @@ from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder
 from gridpact.energy.metering.import_warnings import is_about_missing_data
 from gridpact.markets.microgrid.io.days import BUILT_IN as MICROGRID_DAYS
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.baseline import NETTING
 from gridpact.simulation.runner.trade_log import TradeLog
 from gridpact.simulation.scenario import (
@@ -52,7 +52,8 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
     days: int | None = None,
     seed: int | None = None,
     engine: str = EMBEDDED,
-    validators: int = 1,
+    validators: int | None = None,
+    profile: str | None = None,
     market: str | Function | None = None,
     certificates: str | None = None,
     strategy: Strategies | None = None,
@@ -71,7 +72,10 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
         engine: the engine that orders transactions, one of `gridpact.consensus.engines.ENGINES`.
             `memory` writes no ledger; all engines except `memory` and `embedded` start one
             process per validator.
-        validators: number of validators for a networked engine.
+        validators: number of validators for a networked engine, by default one. With a profile,
+            the number of members that vote, from 3 to 100; by default all, up to 30.
+        profile: `paper` or `hardened` starts no validators, but replays the run through the
+            engine's protocol on a simulated network, for the table `consensus`.
         market: overrides the scenario's market mechanism: a name, or a function that takes an
             `OrderBook` and returns one price or one for each trade.
         certificates: overrides the scenario's certificate scheme: `granular`, `eu-go` or `cn-gec`.
@@ -87,27 +91,37 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
             its storage target, or firm settlement gave a gain without trade.
     """
     check_types(
-        out=(out, PATH | None), engine=(engine, str), validators=(validators, Integral | None)
+        out=(out, PATH | None),
+        engine=(engine, str),
+        validators=(validators, Integral | None),
+        profile=(profile, str | None),
     )
-    problems = check_engine(engine, validators)
+    if validators is None and profile is None:
+        validators = 1
+    problems = check_engine(engine, validators, profile=profile)
     name, rule = (market, None) if isinstance(market, str) else (None, market)
     chosen = choose_scenario(
         scenario, days=days, seed=seed, market=name, certificates=certificates, problems=problems
     )
-    chosen, log = add_functions(chosen, rule, strategy, engine), TradeLog()
+    chosen, log = add_functions(chosen, rule, strategy, EMBEDDED if profile else engine), TradeLog()
     if out is not None:
         target = Path(out)
         if not is_unused(target):
             raise InputError([Problem("out", f"{target} is not an empty folder; name another")])
         result, _ = run_into_folder(
-            chosen, target, engine=engine, validators=validators, trade_log=log
+            chosen, target, engine=engine, validators=validators, profile=profile, trade_log=log
         )
         _warn_about_settings(result)
         return Result(result, trade_log=log)
     temporary = make_scratch_folder()
     try:
-        finished = run_scenario(
-            chosen, temporary / LEDGER, engine=engine, validators=validators, trade_log=log
+        finished = run_with_profile(
+            chosen,
+            temporary / LEDGER,
+            engine=engine,
+            validators=validators,
+            profile=profile,
+            trade_log=log,
         )
         _warn_about_settings(finished)
     except BaseException:

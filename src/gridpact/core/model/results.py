@@ -9,6 +9,7 @@ from gridpact.core.model.allowances import AllowanceCycleResult, AllowanceStatem
 from gridpact.core.model.assets import Shortfall
 from gridpact.core.model.carbon_allocations import CarbonLine, CarbonStatement, SlotCarbon
 from gridpact.core.model.certificates import DailyUse, SourceSums
+from gridpact.core.model.consensus_rounds import ConsensusRun
 from gridpact.core.model.grid import Violation
 from gridpact.core.model.market import (
     Bill,
@@ -524,6 +525,8 @@ class RunResult:
     """`homes` in the run without a market."""
     netting_nano: int = 0
     """Part of the gain from covering a member's import with its own export."""
+    consensus: ConsensusRun | None = None
+    """The replay through a simulated protocol; None if the run had no profile."""
     home_series: HomeSeries | None = field(default=None, repr=False, compare=False)
     """The homes' flows in every slot; None without homes, and in a study."""
     frames: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)

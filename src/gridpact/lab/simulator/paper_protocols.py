@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.dpos.paper import PaperScoreReplica
 from gridpact.consensus.dpos.paper import proves as proves_votes
+from gridpact.consensus.dpos.plain import PlainMessage, PlainReplica
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.protocol import Leadership, Origin
 from gridpact.consensus.sdbft import SdbftMessage, SdbftReplica, Stored, recover
@@ -74,6 +75,27 @@ class PaperScoreDpos(PaperSdbft):
     name = "score-dpos"
     replica_kind = PaperScoreReplica
     proves = staticmethod(proves_votes)
+
+
+class PlainDpos:
+    """Classic DPoS, the baseline of [WANG24]."""
+
+    name = "dpos"
+    finality = Finality.PROBABILISTIC
+
+    def recover(self, _first: Configuration, records: Sequence[bytes]) -> tuple[list[bytes], None]:
+        """Return the durable records, from which the replica recovers by itself."""
+        return list(records), None
+
+    def replica(self, origin: Origin, signer: Signer, verifier: Verifier) -> PlainReplica:
+        """Create a delegate, for which all contacts propose in turn."""
+        framing = Framing[PlainMessage](origin.chain, origin.name, PlainMessage, signer, verifier)
+        patience_ms = PaperSdbft.patience_ms
+        return PlainReplica(origin.name, origin.contacts, origin.stored, patience_ms, framing)
+
+    def proves(self, *_: object) -> bool:
+        """Accept no proof, because its decisions have none."""
+        return False
 
 
 PAPERS = {paper.name: paper for paper in (PaperSdbft(), PaperScoreDpos())}

@@ -27,7 +27,7 @@ from gridpact.consensus.state_machine import (
 from gridpact.lab.simulator.commit_invariants import DecisionChecker, ProofChecker
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.network import NetworkPlan
-from gridpact.lab.simulator.paper_protocols import PaperSdbft
+from gridpact.lab.simulator.paper_protocols import PaperSdbft, PlainDpos
 from gridpact.lab.simulator.world import World
 
 CHAIN = hashlib.sha256(b"study byzantine").digest()
@@ -58,7 +58,7 @@ class PaperDelegates(PaperSdbft):
     patience_ms = PAPER_PATIENCE_MS
 
 
-Kind = PbftProtocol | PaperSdbft | RaftProtocol
+Kind = PbftProtocol | PaperSdbft | PlainDpos | RaftProtocol
 
 
 class Keys:

@@ -16,6 +16,7 @@ from gridpact.core.text.amounts import (
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.times import days_text
 from gridpact.simulation.reports.baseline import collect_baseline_facts
+from gridpact.simulation.reports.consensus import describe_consensus
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.page.allowance_section import allowances_sentence
 from gridpact.simulation.reports.physics import (
@@ -35,14 +36,14 @@ DOT = "\N{MIDDLE DOT}"
 
 def heading_of(result: RunResult) -> str:
     """Return a heading with the scenario, days, member count, slot count and engine."""
-    scenario = result.scenario
+    scenario, run = result.scenario, result.consensus
     return f" {DOT} ".join(
         (
             scenario.name,
             days_text(result),
             counted(len(scenario.members), "member"),
             counted(len(result.slots), "slot"),
-            f"{result.engine} engine",
+            f"{run.protocol} ({run.profile}), simulated" if run else f"{result.engine} engine",
         )
     )
 
@@ -157,6 +158,7 @@ def _collect_ledger_facts(result: RunResult) -> dict[str, str]:
     ledger = result.ledger
     blocks = "none" if ledger.path is None else counted(ledger.height, "block")
     return {
+        **({"Consensus": describe_consensus(result.consensus)} if result.consensus else {}),
         "Ledger": f"{blocks}, {counted(ledger.transactions, 'transaction')}; "
         f"{refusals_text(result)}",
         **({"Market root": ledger.market_state_root} if ledger.path is not None else {}),

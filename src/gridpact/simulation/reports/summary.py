@@ -9,6 +9,7 @@ from pathlib import Path
 from gridpact.core.model import RunResult
 from gridpact.core.version import __version__
 from gridpact.simulation.reports.baseline import summarize_baseline
+from gridpact.simulation.reports.consensus import summarize_consensus
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.physics import carbon_totals, grid_totals
 from gridpact.simulation.reports.totals import elapsed_s, totals_of
@@ -34,6 +35,7 @@ def run_json(result: RunResult, report_path: Path | None) -> dict[str, object]:
         "seed": scenario.seed,
         "market": scenario.mechanism,
         "engine": result.engine,
+        "consensus": result.consensus and summarize_consensus(result.consensus),
         "days": scenario.days,
         "slots": len(result.slots),
         "participants": len(scenario.members),

@@ -7,7 +7,7 @@ running, so each row gives a warning and no error. A setting at its default give
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -411,6 +411,17 @@ def list_ineffective_settings(
             if reason := next(filter(None, reasons), ""):
                 warnings[row.key] = f"{row.key}{row.consequence}{reason}"
     return [*warnings.values(), *list_implausible_values(scenario)]
+
+
+def adapt_to_replay(remarks: Iterable[str]) -> tuple[str, ...]:
+    """Return an embedded run's remarks as they hold once its members vote in a simulation."""
+    key = "market.participation_permille"
+    unrewarded = f"{key} rewards nobody: only real validators report who took part, not a replay"
+    return tuple(
+        unrewarded if remark.startswith(f"{key} ") else remark
+        for remark in remarks
+        if not remark.startswith("market.voting ")
+    )
 
 
 def is_about_setting(warn: str) -> bool:

@@ -9,7 +9,7 @@ from gridpact import simulate_consensus, simulate_delegates
 from gridpact.consensus.engines import REPLICA_ENGINES, protocol_of
 from gridpact.core.errors import InputError
 from gridpact.lab.simulator import ONE_PROFILE, Violation, world
-from gridpact.lab.studies import first_block
+from gridpact.lab.studies import commits, first_block
 from gridpact.lab.studies.byzantine.messages import decide_block
 from gridpact.lab.studies.delegates import study
 from gridpact.lab.studies.delegates.reputation import malicious_share
@@ -87,7 +87,7 @@ def test_a_run_without_a_leader_has_nulls():
 
 
 def test_a_run_keeps_what_it_reached_before_the_time_was_over(monkeypatch):
-    monkeypatch.setattr(first_block, "PATIENCE_US", 30_000)
+    monkeypatch.setattr(commits, "PATIENCE_US", 30_000)
     row = simulate_consensus("sdbft", 4, profile="paper").row(0, named=True)
     assert [name for name in MEASURED if row[name] is None] == MEASURED[3:]
 

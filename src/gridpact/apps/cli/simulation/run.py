@@ -49,7 +49,17 @@ def run(
     ] = "embedded",
     validators: Annotated[
         int | None,
-        typer.Option(help="Number of validator processes of a network engine. Default: 4."),
+        typer.Option(
+            help="Number of validator processes of a network engine, by default 4. With "
+            "--profile, number of members that vote, by default all up to 30."
+        ),
+    ] = None,
+    profile: Annotated[
+        str | None,
+        typer.Option(
+            help="Start no validators, but let the members commit the run on a simulated network, "
+            "with the engine's protocol as in its paper or as we hardened it: paper, hardened."
+        ),
     ] = None,
     market: Annotated[
         str | None,
@@ -87,7 +97,7 @@ def run(
         market=market,
         certificates=certificates,
         prefix="--",
-        problems=_check_engine(engine, validators),
+        problems=_check_engine(engine, validators, profile),
     )
     target = _choose_folder(out, chosen.name, replace)
     # A sweep runs no consensus, so it cannot replace a run on a network engine.
@@ -98,7 +108,13 @@ def run(
         announce_compilation(quiet=as_json),
     ):
         result, summary = run_into_folder(
-            chosen, target, progress, started=started, engine=engine, validators=validators
+            chosen,
+            target,
+            progress,
+            started=started,
+            engine=engine,
+            validators=validators,
+            profile=profile,
         )
     if as_json:
         print_json(summary)
@@ -130,11 +146,12 @@ def _suggest_sweep(path: Path, chosen: Scenario, overrides: dict[str, int | str 
         )
 
 
-def _check_engine(engine: str, validators: int | None) -> list[Problem]:
+def _check_engine(engine: str, validators: int | None, profile: str | None = None) -> list[Problem]:
     # Python ignores the number on other engines, so that a loop over engines can pass one value.
-    if engine in ENGINES and engine not in NETWORK_ENGINES and validators not in {None, 1}:
+    is_local = profile is None and engine in ENGINES and engine not in NETWORK_ENGINES
+    if is_local and validators not in {None, 1}:
         return [Problem("--validators", f"{validators} is not in 1..1 for {engine}")]
-    return check_engine(engine, validators, "--")
+    return check_engine(engine, validators, "--", profile)
 
 
 def _choose_folder(out: Path | None, name: str, replace: bool) -> Path:

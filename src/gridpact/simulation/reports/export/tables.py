@@ -146,9 +146,9 @@ def table_csv(result: RunResult, table: Table[Any], names: Iterable[str] = ()) -
     for column in chosen:
         values = column.to_list()
         if column.dtype == pl.Datetime:
-            cells[column.name] = [f"{value:%Y-%m-%dT%H:%M:%SZ}" for value in values]
+            cells[column.name] = [value and f"{value:%Y-%m-%dT%H:%M:%SZ}" for value in values]
             if column.name == START:
-                cells[LOCAL] = [value.astimezone(zone).isoformat() for value in values]
+                cells[LOCAL] = [value and value.astimezone(zone).isoformat() for value in values]
         else:
             cells[column.name] = values
     for column in chosen:

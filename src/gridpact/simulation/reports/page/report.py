@@ -15,6 +15,7 @@ from gridpact.simulation.reports.market import MarketReport, market_report
 from gridpact.simulation.reports.page.allowance_section import allowances_section
 from gridpact.simulation.reports.page.carbon_section import carbon_section
 from gridpact.simulation.reports.page.certificate_section import certificates_section
+from gridpact.simulation.reports.page.consensus_section import consensus_sections
 from gridpact.simulation.reports.page.corrections_section import corrections_section
 from gridpact.simulation.reports.page.document import document
 from gridpact.simulation.reports.page.elements import Section, fact_list, pairs
@@ -54,6 +55,7 @@ def report_page(result: RunResult, pages: Mapping[str, str] = NO_PAGES) -> str:
     flows = energy_figure(result, timeline, market.consumption, market.generation)
     energy = energy_section(result, market, flows)
     results = [*market.sections(timeline), *_compare_runs(result), bills]
+    results += consensus_sections(result)
     folded = [
         *market.details(timeline),
         *score_sections(result),
