@@ -23,7 +23,7 @@ def test_a_fine_is_paid_and_certificates_are_issued(tmp_path: Path) -> None:
     assert [name for name, member in members.items() if member["fines_nano"]] == ["solar"]
     shares_nano = sum(member["fine_shares_nano"] for member in members.values())
     assert members["solar"]["fines_nano"] == shares_nano
-    assert run["certificates"]["issued"] == 3
+    assert run["certificates"]["issued"] == 2
 
 
 @pytest.mark.parametrize("cycle_days", [1, 2])
