@@ -10,6 +10,7 @@ from random import Random
 from gridpact.consensus.state_machine import Effect, Event, Replica, TimerFired
 from gridpact.lab.simulator.byzantine import ByzantineReplica
 from gridpact.lab.simulator.host import Host
+from gridpact.lab.simulator.paper_protocols import PlainDpos
 from gridpact.lab.simulator.world import World
 from gridpact.lab.studies.replicas import (
     ONE_WAY_MS,
@@ -54,7 +55,7 @@ class BusyReplica(ByzantineReplica):
 
 
 def create_busy_world(
-    kind: Kind,
+    kind: Kind | PlainDpos,
     weights: Mapping[str, int],
     one_way_us: Callable[[str, str], int] = lambda *_: ONE_WAY_MS * US_PER_MS,
     seed: int = SEED,

@@ -102,7 +102,7 @@ def replay_consensus(
     return ConsensusRun(engine, profile.value, baseline, tuple(days))
 
 
-def _get_baseline(name: str, profile: Profile) -> Kind:
+def _get_baseline(name: str, profile: Profile) -> Kind | PlainDpos:
     if name == PlainDpos.name:
         return PlainDpos()
     # Only Raft has a profile `paper`, in which it has the timeouts of [XIONG23].
@@ -134,7 +134,7 @@ def _weigh_voters(
 
 
 def _commit_day(
-    kind: Kind,
+    kind: Kind | PlainDpos,
     weights: Mapping[str, int],
     links: Mapping[tuple[str, str], int],
     seed: int,

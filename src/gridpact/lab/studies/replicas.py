@@ -58,7 +58,7 @@ class PaperDelegates(PaperSdbft):
     patience_ms = PAPER_PATIENCE_MS
 
 
-Kind = PbftProtocol | PaperSdbft | PlainDpos | RaftProtocol
+Kind = PbftProtocol | PaperSdbft | RaftProtocol
 
 
 class Keys:
@@ -102,7 +102,7 @@ Wrap = Callable[[Host, Replica], Replica]
 
 
 def world_of(
-    kind: Kind,
+    kind: Kind | PlainDpos,
     weights: Mapping[str, int],
     *,
     keys: Keys | None = None,

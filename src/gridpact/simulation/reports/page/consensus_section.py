@@ -135,7 +135,8 @@ def leaders_figure(run: ConsensusRun, labels: Mapping[str, str]) -> Figure:
     days = [day.day for day in run.days]
     data: list[Spec] = []
     for name, colour in zip(names, COLOURS, strict=False):
-        member = {"name": escape_label(labels.get(name, name)), "legendgroup": colour, "x": days}
+        label = escape_label(labels.get(name, name))
+        member: Spec = {"name": label, "legendgroup": colour, "x": days}
         points = [
             day.scores_micro[name] / POINT_MICRO if day.scores_micro else None for day in run.days
         ]
