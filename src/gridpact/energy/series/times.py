@@ -25,6 +25,7 @@ from gridpact.energy.tables import timestamps
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.frame_table import FrameTable
 from gridpact.energy.tables.instants import instant_s
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.time_notations import PVGIS_TIME
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
 from gridpact.energy.tables.zones import find_stated_zone, list_shifts_s
@@ -92,7 +93,8 @@ def read_row_times(columns: Columns, value_column: str, options: TimeOptions) ->
     zone = _choose_zone(columns, names, pl.concat([texts, ends]), options, month_first)
     rules = TimeRules(zone, label, month_first)
     if numbered:
-        labels, rules = read_numbered(labels, rows.text(names[1]), rules, columns.file)
+        numbers = rows.text(names[1])
+        labels, rules = read_numbered(labels, numbers, rules, ProblemLog(columns.file))
         texts = pl.Series(labels.texts).gather(labels.codes)
         columns.choices.append(f"{shown(names[1])} counts each day's intervals from 1")
     times_s = _place_rows(columns, value_column, texts, rules)
