@@ -400,8 +400,8 @@ s3,bob,11,offer,5,10
     assert path.read_bytes().decode() == (
         "slot,trade_id,stage,seller_order,buyer_order,energy_wh,price_sum_micro_per_kwh,"
         "payment_nano,energy_kwh,price_per_kwh\n"
-        "9,9.0,1,s1,b1,10,10,50,0.01,0.000005\n"
-        '10,10.0,1,s2,"b,2",10,10,50,0.01,0.000005\n'
+        "9,9#0,1,s1,b1,10,10,50,0.01,0.000005\n"
+        '10,10#0,1,s2,"b,2",10,10,50,0.01,0.000005\n'
     )
 
 
@@ -447,4 +447,4 @@ def test_order_ids_stay_text_in_a_spreadsheet(tmp_path: Path) -> None:
         "=1+1,a,1,bid,300000,100\n-7,b,1,offer,100000,100\n"
     )
     write_trades(tmp_path / "trades.csv", content)
-    assert "1.0,1,-7,'=1+1,100,400000,20000000" in (tmp_path / "trades.csv").read_text()
+    assert "1#0,1,-7,'=1+1,100,400000,20000000" in (tmp_path / "trades.csv").read_text()

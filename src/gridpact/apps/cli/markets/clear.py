@@ -103,7 +103,10 @@ def _tabulate_file(trades: pl.DataFrame) -> pl.DataFrame:
 
     from gridpact.apps.api.units import convert_units
 
-    trade_id = pl.format("{}.{}", "slot", pl.int_range(pl.len()).over("slot"))
+    # A spreadsheet would read the trades 1.1 and 1.10 of a numbered slot as the same number.
+    is_numbered = pl.col("slot").cast(pl.String).str.contains(r"^[+-]?\d+$")
+    separator = pl.when(is_numbered).then(pl.lit("#")).otherwise(pl.lit("."))
+    trade_id = pl.format("{}{}{}", "slot", separator, pl.int_range(pl.len()).over("slot"))
     amounts = trades["energy_wh", "price_sum_micro_per_kwh"]
     return trades.select(
         "slot",
