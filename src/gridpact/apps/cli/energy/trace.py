@@ -184,7 +184,7 @@ def _trace_to_outputs(
         if record is not None:
             record.add(part)
     if series.many or last is None:
-        result = summary.json(file)
+        result = summary.json(file, series.expected_snapshots)
     else:
         result = _encode_snapshot(file, last, series.hours)
         whole = summary.json(file)

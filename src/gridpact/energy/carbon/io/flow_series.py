@@ -82,6 +82,8 @@ class FlowSeries:
     complete only after `parts` has been read."""
     grid: Network | None = None
     """The network, if the flows were solved from its nominal loads."""
+    expected_snapshots: int = 0
+    """Number of snapshots that complete totals need; 0 if the input cannot skip any."""
     coal_units: Mapping[str, CoalUnit] = field(default_factory=dict)
     """Running sources to which the file of a single snapshot gives a coal curve, by id."""
 

@@ -77,6 +77,8 @@ class Injections:
     """Mask of the buses with nonzero load or generation in any snapshot, shape (B,)."""
     remarks: tuple[str, ...]
     """Descriptions of the skipped snapshots and of missing rows."""
+    snapshots: int
+    """Number of steps from the file's first start to its last, including the skipped ones."""
 
     def parts(self) -> Iterator[InjectedPart]:
         """Yield the snapshots in batches."""
@@ -103,6 +105,7 @@ def read_injections(data: Any, buses: Sequence[Bus]) -> Injections:
     start_s = _read_starts(table, bus)
     table.check()
     step_s = _find_step_s(table.name, np.unique(start_s))
+    snapshots = int(np.ptp(start_s)) // step_s + 1 if step_s else 1
     powers, faults = _read_powers(table, bus, start_s)
     remarks = []
     for cause, rows in faults.items():
@@ -121,7 +124,9 @@ def read_injections(data: Any, buses: Sequence[Bus]) -> Injections:
         np.bincount(bus[mask], minlength=len(buses)) > 0
         for mask in (powers[POWERS.index("generated_mw")] > 0.0, powers.any(axis=0))
     )
-    return Injections(table.name, step_s, start_s, bus, powers, generates, loaded, tuple(remarks))
+    return Injections(
+        table.name, step_s, start_s, bus, powers, generates, loaded, tuple(remarks), snapshots
+    )
 
 
 def index_buses(buses: Sequence[Bus]) -> dict[str, list[int]]:

@@ -318,7 +318,15 @@ def _load_injection_series(
     plants = ((f"generation:{bus.bus_id}", bus.bus_id) for bus in network.buses)
     intensities = _match_plants(intensities, network.buses, plants, first.flow, left_out)
     parts = fill_intensities(chain([first], flows), (), intensities, mean_hours)
-    return FlowSeries(first.flow.network, (), hours, True, parts, left_out)
+    return FlowSeries(
+        first.flow.network,
+        (),
+        hours,
+        True,
+        parts,
+        left_out,
+        expected_snapshots=injections.snapshots,
+    )
 
 
 def _list_replaced_units(network: Network, injections: Injections) -> Iterator[str]:

@@ -47,8 +47,11 @@ class CarbonSummary:
         most = np.where(gains, gained_mw, 0.0).max(axis=0, initial=0.0)
         self._most_mw = np.maximum(self._most_mw, most)
 
-    def json(self, file: str) -> Json:
-        """Return the summary, with upper bounds only if they differ and None for unknowns."""
+    def json(self, file: str, expected_snapshots: int = 0) -> Json:
+        """Return the summary, with upper bounds only if they differ and None for unknowns.
+
+        A total is complete or empty, so all are None with fewer snapshots than expected.
+        """
         sums = {
             name: np.concatenate([entry[name] for entry in self._sums]) for name in self._sums[0]
         }
@@ -76,7 +79,7 @@ class CarbonSummary:
             "slot_s": slot_s,
             "start": starts[0] if starts else None,
             "end": ends[-1] if ends else None,
-            "totals": totals,
+            "totals": dict.fromkeys(totals) if len(residual) < expected_snapshots else totals,
             "residual_t_per_h": float(residual[np.abs(residual).argmax()]),
             "stores": self._list_storage_contents(),
             "gaining_branches": self.gaining(),
@@ -119,13 +122,10 @@ def summary_lines(found: Json) -> list[str]:
     lines = [f"{found['snapshots']} snapshots of {found['slot_s']} s"]
     if found["start"] is not None:
         lines[0] += f", {found['start']} to {found['end']}"
-    rows = [["", "MWh", "t", "t/MWh"]]
-    for name in FLOWS:
-        energy, low = totals[f"{name}_mwh"], totals[f"{name}_t"]
-        high = totals.get(f"{name}_t_max", low)
-        rho = "" if name == "stored" else _format_intensity(energy, low, high)
-        rows.append([name, f"{energy:,.6f}", _format_interval(low, high), rho])
-    lines += _align_columns(rows)
+    if None in totals.values():
+        lines.append("no totals, because snapshots are left out; correct their input to get them")
+    else:
+        lines += _align_columns(_total_rows(totals))
     if found["snapshots"] <= SHOWN_MAX:
         lines += _align_columns(_snapshot_rows(columns))
     else:
@@ -154,6 +154,16 @@ def gaining_lines(gaining: list[Json]) -> list[str]:
     rest = f" and {len(gaining) - SHOWN_MAX} more" if len(gaining) > SHOWN_MAX else ""
     count = "1 branch gains" if len(gaining) == 1 else f"{len(gaining)} branches gain"
     return [f"{count} power, recorded as a negative loss: {', '.join(shown)}{rest}"]
+
+
+def _total_rows(totals: dict[str, float]) -> list[list[str]]:
+    rows = [["", "MWh", "t", "t/MWh"]]
+    for name in FLOWS:
+        energy, low = totals[f"{name}_mwh"], totals[f"{name}_t"]
+        high = totals.get(f"{name}_t_max", low)
+        rho = "" if name == "stored" else _format_intensity(energy, low, high)
+        rows.append([name, f"{energy:,.6f}", _format_interval(low, high), rho])
+    return rows
 
 
 def _snapshot_rows(columns: dict[str, list[Any]]) -> list[list[str]]:

@@ -381,6 +381,21 @@ def test_a_row_without_yearly_consumption_is_named_as_a_plant(folder, cells):
     assert any("anger" in note for note in report["notes"])
 
 
+@pytest.mark.parametrize(
+    "loads_mw",
+    [(1, 1, 1, 1), ("x", 1, 1, 1), (1, None, 1, 1), (1, 1, 1, 90_000)],
+    ids=["complete", "faulty", "no rows", "no solution"],
+)
+def test_totals_of_injections_are_complete_or_empty(folder, loads_mw):
+    rows = [(format_start(slot), "anger", mw) for slot, mw in enumerate(loads_mw) if mw]
+    write_table(folder / "loads.csv", "start,bus,load_mw", rows)
+    command = ("market", "trace", "csv:grid", "--injections", "loads.csv", "--factor", "import=0.4")
+    report = json.loads(call(*command, "--json", cwd=folder).out)
+    assert report["snapshots"] == loads_mw.count(1)
+    assert {total is None for total in report["totals"].values()} == {report["snapshots"] < 4}
+    assert call(*command, cwd=folder).code == 0
+
+
 def test_life_cycle_intensities_get_a_remark_in_every_kind_of_trace(folder):
     rows = [(format_start(slot), 400) for slot in range(7)]
     write_table(folder / "lca.csv", "start,CO2 (LCA) g/kWh", rows)
