@@ -46,7 +46,12 @@ from gridpact.ledger.rules.preferences import green_members
 from gridpact.ledger.settlement.bills import NO_BILL
 from gridpact.ledger.settlement.carbon import with_certificates
 from gridpact.simulation.runner.allowances import read_allowance_results
-from gridpact.simulation.runner.baseline import Baseline, describe_netting, pair_with_baseline
+from gridpact.simulation.runner.baseline import (
+    Baseline,
+    describe_netting,
+    list_negative_feed_in_warnings,
+    pair_with_baseline,
+)
 from gridpact.simulation.runner.certificate_results import summarize_certificates
 from gridpact.simulation.runner.estimates import Estimates
 from gridpact.simulation.runner.genesis import billing_day
@@ -146,7 +151,8 @@ class ResultBuilder:
             netting_nano=baseline.netting_nano,
         )
         netting = describe_netting(baseline.netting_nano, self.scenario.currency)
-        remarks = (netting, *list_idle_settings(result), *result.remarks)
+        feed_in = list_negative_feed_in_warnings(baseline, self.scenario.currency)
+        remarks = (netting, *feed_in, *list_idle_settings(result), *result.remarks)
         return replace(result, remarks=tuple(filter(None, remarks)))
 
     def _certificates(self) -> CertificateResult | None:

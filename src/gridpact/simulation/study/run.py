@@ -25,7 +25,11 @@ from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS,
 from gridpact.simulation.reports.export.tables import build_frame
 from gridpact.simulation.reports.physics import sum_carbon
 from gridpact.simulation.runner import run_scenario
-from gridpact.simulation.runner.baseline import pair_with_baseline, simulate_baseline
+from gridpact.simulation.runner.baseline import (
+    list_negative_feed_in_warnings,
+    pair_with_baseline,
+    simulate_baseline,
+)
 from gridpact.simulation.runner.grid_charges import compute_charges
 from gridpact.simulation.runner.grid_operator import GridOperator
 from gridpact.simulation.runner.own_prices import list_own_prices
@@ -188,6 +192,7 @@ class _ArrayStudy:
                 *list_ineffective_settings(scenario, MEMORY, 1),
                 *filter(is_about_setting, profiles.remarks),
                 *filter(is_about_setting, series_remarks),
+                *list_negative_feed_in_warnings(baseline, scenario.currency),
             ),
             elapsed_s=time.perf_counter() - self._started,
         )
