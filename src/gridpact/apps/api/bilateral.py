@@ -31,7 +31,7 @@ def clear_contracts(  # noqa: PLR0913 - the options of the command
     contract_minutes: int | None = None,
     time_zone: str | None = None,
 ) -> dict[str, pl.DataFrame]:
-    """Settle contracts, and return the tables `contracts`, `members` and `scores` in exact units.
+    """Settle contracts, and return the tables of `clear` in exact units.
 
     `clear` documents the options.
 
@@ -72,6 +72,7 @@ def clear_contracts(  # noqa: PLR0913 - the options of the command
         "contracts": contracts,
         "members": _restore_ids(pl.DataFrame(members), inputs.metered.ids),
         "scores": _restore_ids(pl.DataFrame(list_scores(settlement)), inputs.metered.ids),
+        "coverage": pl.DataFrame(inputs.coverage),
     }
 
 

@@ -15,7 +15,7 @@ from gridpact.apps.api.microgrids import clear_window
 from gridpact.apps.api.units import convert_units
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import SlotTariff
-from gridpact.core.registry import BUILT_IN_ORDER_BOOKS, order_books
+from gridpact.core.registry import BUILT_IN_ORDER_BOOKS, MARKETS, order_books
 from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX
 from gridpact.core.user_functions import name_market, takes_totals, using_rule
 from gridpact.markets.order_book.io import explain_cents
@@ -93,6 +93,7 @@ def clear(market: str | Callable[..., Any], data: Any, **options: Any) -> dict[s
     - `contracts` has the columns of the command's `--output`, in kWh and currency.
     - `members` has `participant`, `total`, `damages`, `fines`, `fine_shares` and `credit`.
     - `scores` has `day`, `participant`, and the points `credit`, `volume` and `score`.
+    - `coverage` has the starts of the `first` and `last` reading of each series without a gap.
 
     **`microgrid`** takes a window (JSON), a scenario (TOML, first day only), the content of either
     as a dictionary, or the name `aeps22` or `rural-quarters`. Its option `weights` has each
@@ -153,6 +154,8 @@ def _choose_function(market: str | Callable[..., Any]) -> Callable[..., dict[str
     functions |= {"bilateral": clear_contracts, "microgrid": clear_window}
     if market not in list(functions):  # The value may have no hash.
         message = f"{reprlib.repr(market)} is not a function or one of: {', '.join(functions)}"
+        if market in list(MARKETS):
+            message += f'; simulate this market with gridpact.run(market="{market}")'
         raise InputError([Problem("market", message)])
     return functions[market]
 

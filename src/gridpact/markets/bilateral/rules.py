@@ -82,6 +82,11 @@ DEFAULT_RULES = BilateralRules(
     penalties=PENALTIES,
     scored_pair_wh=100 * WH_PER_KWH,
 )
+"""The defaults of a scenario of version 1."""
+COMMUNITY_RULES = msgspec.structs.replace(
+    DEFAULT_RULES, penalties=msgspec.structs.replace(PENALTIES, joint_default=JointDefault.FREE)
+)
+"""The defaults elsewhere. If both forecasts were too high, neither party has harmed the other."""
 PAPER_RULES = msgspec.structs.replace(
     DEFAULT_RULES, penalties=PAPER_PENALTIES, scored_pair_wh=QUANTITY_MAX
 )

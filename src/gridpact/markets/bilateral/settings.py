@@ -9,7 +9,7 @@ from msgspec import structs
 
 from gridpact.core.model import Quoting
 from gridpact.markets.bilateral.agents.pricing import AGENT_CONTRACT_PERCENT
-from gridpact.markets.bilateral.rules import DEFAULT_RULES, BilateralRules, JointDefault
+from gridpact.markets.bilateral.rules import COMMUNITY_RULES, DEFAULT_RULES, BilateralRules
 
 if TYPE_CHECKING:
     from gridpact.core.model import Scenario
@@ -34,8 +34,9 @@ def get_bilateral_config(scenario: Scenario) -> BilateralConfig:
     config = scenario.settings
     if not isinstance(config, BilateralConfig):
         config = BilateralConfig(omits_joint_default=True)
-    if scenario.version > 1 and config.omits_joint_default:  # A real community has this default.
-        penalties = structs.replace(config.rules.penalties, joint_default=JointDefault.FREE)
+    if scenario.version > 1 and config.omits_joint_default:
+        joint_default = COMMUNITY_RULES.penalties.joint_default
+        penalties = structs.replace(config.rules.penalties, joint_default=joint_default)
         return replace(config, rules=structs.replace(config.rules, penalties=penalties))
     return config
 

@@ -9,12 +9,19 @@ import numpy as np
 import pandas as pd
 import polars as pl
 import pytest
+from msgspec.structs import astuple
 from polars.testing import assert_frame_equal
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.apps.api.bilateral import clear_contracts
 from gridpact.apps.api.markets import clear
 from gridpact.apps.api.units import convert_units
 from gridpact.core.errors import InputError, SettingWarning
+from gridpact.energy.tables.toml_table import Findings, TableReader
+from gridpact.ledger.settlement.scores import ScoreRules
+from gridpact.markets.bilateral.io.community import read_community_rules
+from gridpact.markets.bilateral.io.options import parse_options
+from gridpact.markets.bilateral.rules import bilateral_market
 
 PAPERS = Path(__file__).parents[4] / "examples" / "papers"
 CONTRACTS = PAPERS / "contracts.csv"
@@ -66,6 +73,48 @@ def test_only_our_penalties_have_a_tolerance(penalties, export_kwh, is_fined):
     wind = members.row(by_predicate=pl.col("participant") == "wind", named=True)
     assert wind["damages"] < 0
     assert (wind["fines"] < 0) == is_fined
+
+
+def test_the_default_rules_are_those_of_a_community():
+    market = read_community_rules(bilateral_market("local", 3600), TableReader({}, Findings("")))
+    options = parse_options(str, **clear_contracts.__kwdefaults__ | TARIFF)
+    *formulas, participation_permille = astuple(market.scores)
+    assert options.rules == market.rules
+    assert (options.scoring, participation_permille) == (ScoreRules(*formulas), 0)
+
+
+def build_day(contract_hours, reading_hours, kwh=10):
+    """Return contracts and readings of a seller and a buyer."""
+    terms = {"seller": "sol", "buyer": "bea", "energy_kwh": 10, "price": 0.55}
+    contracts = [{"start": f"2024-06-01 {hour}:00", **terms} for hour in contract_hours]
+    starts = [f"2024-06-01 {hour}:00" for hour in reading_hours]
+    rows = [row for start in starts for row in [(start, "sol", 0, kwh), (start, "bea", kwh, 0)]]
+    readings = pd.DataFrame(rows, columns=["start", "meter", "import_kwh", "export_kwh"])
+    return pd.DataFrame(contracts), readings
+
+
+def test_a_joint_default_costs_only_the_fine():
+    with pytest.warns(SettingWarning):
+        members = settle(*build_day([12], [12], kwh=0))["members"]
+    assert members["total"].to_list() == pytest.approx([-0.15, -0.16])
+
+
+@pytest.mark.parametrize("rows", [[0], [1], [4], [5], [6], [7], [4, 5]])
+def test_a_missing_reading_is_rejected_with_its_meter_and_time(rows):
+    contracts, readings = build_day([12], [11, 12, 13, 14])
+    with pytest.raises(InputError) as caught:
+        settle(contracts, readings.drop(rows))
+    for row in rows:
+        assert readings["meter"][row] in str(caught.value)
+        assert readings["start"][row] in str(caught.value)
+
+
+@pytest.mark.parametrize("zone", [None, "Europe/Berlin"])
+def test_the_result_lists_the_readings_that_it_covers(zone):
+    coverage = settle(*build_day([12, 15], [11, 12, 15]), time_zone=zone)["coverage"]
+    times = [(first[11:16], last[11:16]) for first, last in coverage.rows()]
+    assert times == [("11:00", "12:00"), ("15:00", "15:00")]
+    assert len(run_command(CONTRACTS, METERS)["coverage"]) == 2
 
 
 def test_a_default_costs_money_and_credit():

@@ -99,11 +99,15 @@ def clear_bilateral(
                 "file": str(file),
                 "contracts": len(settlement.contracts),
                 "readings_per_contract": inputs.readings_per_contract,
+                "coverage": inputs.coverage,
                 "members": sum_by_member(settlement),
             }
         )
         return
     _print_members(settlement)
+    typer.echo("The amounts cover only the readings that start")
+    for series in inputs.coverage:
+        typer.echo(f"  from {series['first']} to {series['last']}")
     if output is not None:
         typer.echo(f"contracts written to {output}")
 

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from gridpact.core.units import PERMILLE
 from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, Market
 from gridpact.markets.bilateral.io.settings import read_rules
+from gridpact.markets.bilateral.rules import COMMUNITY_RULES
 
 if TYPE_CHECKING:
     from gridpact.energy.tables.toml_table import TableReader
@@ -18,6 +19,5 @@ def read_community_rules(market: Market, table: TableReader) -> Market:
     """Return the market with the given rules, and with defaults that suit households."""
     scores = HOUSEHOLD_SCORING
     tolerance = table.integer("tolerance_permille", 0, PERMILLE, default=scores.tolerance_permille)
-    # If both forecasts were too high, neither party has lost anything through the other.
-    rules = read_rules(table, joint_default="free")
+    rules = read_rules(table, COMMUNITY_RULES.penalties.joint_default)
     return replace(market, rules=rules, scores=replace(scores, tolerance_permille=tolerance))

@@ -48,7 +48,7 @@ def aggregate_readings(
         length_s = table.length_s
     if len(metered.starts_s) < 2:
         return metered, 1  # a single reading does not reveal its interval length
-    reading_s = _step_s(metered.starts_s)
+    reading_s = find_step_s(metered.starts_s)
     reading = f"a reading of {_minutes(reading_s)} minutes"
     remedy = "correct the start time, or provide readings that are no longer than the contracts"
     _check_starts(table, int(metered.starts_s[0]), reading_s, reading, remedy)
@@ -78,7 +78,7 @@ def _reject_ambiguous_length(table: ContractTable, reading_s: int, option: str) 
     starts_s = np.unique(
         np.array([contract.start_s for contract in table.contracts], dtype=np.int64)
     )
-    length_s = _step_s(starts_s)
+    length_s = find_step_s(starts_s)
     if length_s == reading_s:
         return
     message = (
@@ -89,7 +89,7 @@ def _reject_ambiguous_length(table: ContractTable, reading_s: int, option: str) 
     raise InputError([Problem(table.locate(table.contracts[0]), message)])
 
 
-def _step_s(starts_s: IntArray) -> int:
+def find_step_s(starts_s: IntArray) -> int:
     """Return the greatest common divisor, in seconds, of an hour and the gaps between starts."""
     return gcd(LONGEST_S, *np.diff(starts_s).tolist())
 

@@ -17,9 +17,9 @@ from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, PAPER_SCORING
 from gridpact.ledger.settlement.scores import ScoreRules
 from gridpact.markets.bilateral.io.contracts import LONGEST_S
 from gridpact.markets.bilateral.io.settings import SPLITS
-from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES, PRICE_MAX, BilateralRules
+from gridpact.markets.bilateral.rules import COMMUNITY_RULES, PAPER_RULES, PRICE_MAX, BilateralRules
 
-RULES = {"ours": DEFAULT_RULES, "paper": PAPER_RULES}
+RULES = {"ours": COMMUNITY_RULES, "paper": PAPER_RULES}
 _SCORING = {"ours": HOUSEHOLD_SCORING, "paper": PAPER_SCORING}
 
 

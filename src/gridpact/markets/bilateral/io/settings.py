@@ -40,7 +40,7 @@ class BilateralSettings(SettingsReader):
         """Read the rules for accepting contracts and penalising defaults."""
         market.refuse(OF_ORDERS, "members sign contracts with each other and place no orders")
         return BilateralConfig(
-            read_rules(market, joint_default="shared"),
+            read_rules(market, PENALTIES.joint_default),
             market.integer("contract_percent", 1, 100) if market.has("contract_percent") else None,
             omits_joint_default=not market.has("joint_default"),
         )
@@ -67,8 +67,9 @@ class BilateralSettings(SettingsReader):
         return unit
 
 
-def read_rules(market: TableReader, joint_default: str) -> BilateralRules:
+def read_rules(market: TableReader, joint_default: JointDefault) -> BilateralRules:
     """Read the keys that scenarios and communities share, given the default of `joint_default`."""
+    joint_name = joint_default.name.lower()
     default_contracts = DEFAULT_RULES.contracts_per_slot
     fee_micro = market.integer("handling_fee_micro", 0, FEE_MAX_MICRO, default=0)
     return BilateralRules(
@@ -79,7 +80,7 @@ def read_rules(market: TableReader, joint_default: str) -> BilateralRules:
             fine=market.choice("fine", FINES, default="scaled"),
             fine_permille=_permille(market, "fine_permille", PENALTIES.fine_permille),
             floor_permille=_permille(market, "fine_floor_permille", PENALTIES.floor_permille),
-            joint_default=market.choice("joint_default", JOINT_DEFAULTS, default=joint_default),
+            joint_default=market.choice("joint_default", JOINT_DEFAULTS, default=joint_name),
         ),
         scored_pair_wh=market.integer(
             "scored_pair_wh", 1, QUANTITY_MAX, default=DEFAULT_RULES.scored_pair_wh

@@ -12,6 +12,10 @@ if TYPE_CHECKING:
 
     from gridpact.markets.microgrid.solver import MicrogridClearing
 
+_ROUNDED = pl.col(pl.Float64).round(9)
+_WITHOUT_NOISE = pl.when(_ROUNDED != 0).then(_ROUNDED).otherwise(0.0)
+"""Amounts to the ledger's billionth, so that a solver's -8.8e-15 is 0, without a sign."""
+
 
 def tabulate_members(ids: Sequence[str | int], cleared: MicrogridClearing) -> pl.DataFrame:
     """Return each microgrid's totals of the window, with money in currency."""
@@ -26,7 +30,7 @@ def tabulate_members(ids: Sequence[str | int], cleared: MicrogridClearing) -> pl
             "sold_kwh": net_kwh.clip(0).sum(axis=1),
             "bought_kwh": (-net_kwh).clip(0).sum(axis=1),
         }
-    )
+    ).with_columns(_WITHOUT_NOISE)
 
 
 def tabulate_periods(ids: Sequence[str | int], cleared: MicrogridClearing) -> pl.DataFrame:
@@ -41,4 +45,4 @@ def tabulate_periods(ids: Sequence[str | int], cleared: MicrogridClearing) -> pl
             "transfer": cleared.transfers.ravel(),
             "net_sales_kwh": cleared.together.net_sales_kwh.ravel(),
         }
-    )
+    ).with_columns(_WITHOUT_NOISE)
