@@ -105,9 +105,8 @@ def clear_bilateral(
         )
         return
     _print_members(settlement)
-    typer.echo("The amounts cover only the readings that start")
     for series in inputs.coverage:
-        typer.echo(f"  from {series['first']} to {series['last']}")
+        typer.echo(f"billed: the readings that start from {series['first']} to {series['last']}")
     if output is not None:
         typer.echo(f"contracts written to {output}")
 

@@ -96,8 +96,7 @@ def _find_coverage(
             coverage.append({"first": start})
         coverage[-1]["last"] = start
     if missing:
-        remedy = "add the missing readings, with 0 for no energy"
-        raise InputError([Problem(metered.file, f"{fault}; {remedy}") for fault in missing])
+        raise InputError([Problem(metered.file, f"{fault}; add it") for fault in missing])
     return [{key: time.isoformat(" ", "minutes") for key, time in row.items()} for row in coverage]
 
 

@@ -12,8 +12,7 @@ if TYPE_CHECKING:
 
     from gridpact.markets.microgrid.solver import MicrogridClearing
 
-_ROUNDED = pl.col(pl.Float64).round(9)
-_WITHOUT_NOISE = pl.when(_ROUNDED != 0).then(_ROUNDED).otherwise(0.0)
+_WITHOUT_NOISE = pl.col(pl.Float64).round(9).replace(-0.0, 0.0)
 """Amounts to the ledger's billionth, so that a solver's -8.8e-15 is 0, without a sign."""
 
 
