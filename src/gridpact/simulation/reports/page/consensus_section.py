@@ -150,7 +150,8 @@ def leaders_figure(run: ConsensusRun, labels: Mapping[str, str]) -> Figure:
         counts = [sum(count[name] for name in rest) for count in leads]
         bars = {"type": "bar", "name": "others", "x": days, "y": counts, "yaxis": "y2"}
         data.append(bars | {"marker": {"color": "@grid"}})
-    layout = frame() | {"barmode": "stack"}
+    layout = frame()
+    layout["barmode"] = "stack"
     layout["legend"] |= {"traceorder": "normal"}
     layout["xaxis"] |= {"type": "category", "anchor": "y2", "title": title("billing day")}
     layout["yaxis"] |= {"title": title("score of the day before"), "domain": [0.48, 1]}
