@@ -68,8 +68,10 @@ def convert_units(table: Any) -> pl.DataFrame:
 
 def _convert_metrics(frame: pl.DataFrame) -> pl.DataFrame:
     """Convert the rows of a sweep's summary, each by the unit of its `metric`."""
+    if "metric" not in frame:
+        return frame
     values = [name for name in _STATISTICS if frame.schema.get(name, pl.Null()).is_numeric()]
-    if frame.schema.get("metric") != pl.String or not values:
+    if frame.schema["metric"] != pl.String or not values:
         return frame
     names = {}
     divisors = {}

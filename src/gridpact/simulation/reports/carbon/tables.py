@@ -182,8 +182,7 @@ def _frame(
         series = pl.Series(name, labels, pl.String)
         columns.append(series.gather(np.tile(np.arange(width), count)))
     for name, table in values.items():
-        column = pl.Series(name, np.ascontiguousarray(table).ravel())
-        columns.append(column.fill_nan(None) if column.dtype == pl.Float64 else column)
+        columns.append(pl.Series(name, np.ascontiguousarray(table).ravel(), nan_to_null=True))
     return pl.DataFrame(columns)
 
 
