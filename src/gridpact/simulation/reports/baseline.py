@@ -6,13 +6,13 @@ from bisect import bisect_left, bisect_right
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
-from gridpact.core.model.assets import Planning
 from gridpact.core.text.amounts import counted, energy_text, money_with_code, real_text
 from gridpact.simulation.reports.export.columns import HOMES, SLOTS
 from gridpact.simulation.reports.export.tables import build_frame, frame_of
 from gridpact.simulation.reports.off_bill import describe_grid_charges
 from gridpact.simulation.reports.totals import accounts_of, all_accounts, find_import_peak_w
 from gridpact.simulation.reports.winners import change_of
+from gridpact.simulation.scenario.profiles import has_planners
 
 if TYPE_CHECKING:
     import polars as pl
@@ -168,8 +168,9 @@ def summarize_baseline(result: RunResult) -> dict[str, int]:
 
 def has_foresight(result: RunResult) -> bool:
     """Return whether a run's homes plan with their actual energy instead of a forecast."""
-    plannings = {member.home.planning for member in result.scenario.members if member.home}
-    return result.scenario.mechanism == "sharing" and bool(plannings - {Planning.PLAIN})
+    if result.scenario.version > 1:
+        return FORESIGHT in result.remarks
+    return result.scenario.mechanism == "sharing" and has_planners(result.scenario)
 
 
 def collect_baseline_facts(result: RunResult) -> dict[str, str]:

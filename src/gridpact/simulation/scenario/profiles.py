@@ -11,7 +11,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import ProfileLayout, Profiles, ProfileSource, Quality
-from gridpact.core.model.assets import utc_text
+from gridpact.core.model.assets import Planning, utc_text
 from gridpact.core.model.profiles import SettingNames
 from gridpact.core.registry import MARKETS
 from gridpact.energy.metering.import_warnings import list_quality_warnings, more_fed_in
@@ -171,10 +171,15 @@ def _season_days(scenario: Scenario) -> int:
     return max(member.agent.season_days for member in scenario.members)
 
 
+def has_planners(scenario: Scenario) -> bool:
+    """Return whether any home plans its devices, and so needs a forecast even without orders."""
+    return any(m.home and m.home.planning is not Planning.PLAIN for m in scenario.members)
+
+
 def _count_history_days(scenario: Scenario, start_s: int = 0) -> int:
     """Return the days of history to read from profiles that begin at a time."""
     market, first_day = MARKETS[scenario.mechanism], scenario.first_day
-    if scenario.version == 1 or not (market.history or market.agent):
+    if scenario.version == 1 or not (market.history or market.agent or has_planners(scenario)):
         return _season_days(scenario)
     days = scenario.history_days or max(member.agent.season_days for member in scenario.members)
     # Before a member has joined, its profile is zero, which would mislead its forecast.

@@ -28,6 +28,7 @@ from gridpact.simulation.scenario.market_settings import (
     settings_reader,
 )
 from gridpact.simulation.scenario.members import DEFAULT_AGENT
+from gridpact.simulation.scenario.profiles import has_planners
 
 if TYPE_CHECKING:
     from gridpact.core.model import AgentPolicy, HomePattern, Member, RunResult, Scenario
@@ -153,6 +154,12 @@ def _engine_ignores_participation(setup: _Setup) -> str:
 
 
 def _ignores_forecasts(setup: _Setup) -> str:
+    if (
+        setup.scenario.mechanism == "sharing"
+        and setup.scenario.version > 1
+        and has_planners(setup.scenario)
+    ):
+        return ""
     reader = settings_reader(setup.scenario.mechanism)
     return _needs(Feature.FORECASTS)(setup) or reader.explain_unused_forecasts(setup.scenario)
 

@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import Forecasting, Phase
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.rules.genesis import Market
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.market import price_of
 from gridpact.markets.sharing.outcome import SharingOutcome
 from gridpact.markets.sharing.settings import rules_of
+from gridpact.simulation.reports.baseline import FORESIGHT
 from gridpact.simulation.runner.household_agents import HouseholdAgents
 from gridpact.simulation.runner.market_agents import (
     NOTHING_COMPARED,
@@ -21,6 +23,7 @@ from gridpact.simulation.runner.market_agents import (
     PhysicalFlows,
 )
 from gridpact.simulation.runner.metering import registers_wh
+from gridpact.simulation.scenario.profiles import has_planners
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,8 +38,15 @@ class SharingAgents(HouseholdAgents):
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
     ) -> None:
-        certain = replace(scenario, forecasting=Forecasting.CERTAIN)
-        super().__init__(certain, profiles, prices, outbox)
+        # Sharing must run on readings that begin with its first day, which allow no forecast.
+        history_s = profiles.slots[0].start_s - profiles.clock.start_s[0]
+        season_days = max(member.agent.season_days for member in scenario.members)
+        self._has_history = (
+            scenario.version > 1 and round(history_s / SECONDS_PER_DAY) >= season_days
+        )
+        if not self._has_history:
+            scenario = replace(scenario, forecasting=Forecasting.CERTAIN)
+        super().__init__(scenario, profiles, prices, outbox)
         self._rules = rules_of(scenario)
         self.substitute_wh = np.zeros_like(self.metered_wh)
         for index, tariff in enumerate(prices):
@@ -74,10 +84,12 @@ class SharingAgents(HouseholdAgents):
 
     def outcome(self) -> AgentResults:
         """Return the shared energy by pair of members, and the households' results."""
+        lacks_history = self._scenario.version > 1 and not self._has_history
         return AgentResults(
             own=self._sum_allocations(),
             forecast=NOTHING_COMPARED,
             homes=self._population.homes(),
+            remarks=(FORESIGHT,) if lacks_history and has_planners(self._scenario) else (),
             paired=self._simulate_baseline(),
         )
 
