@@ -12,7 +12,7 @@ import gridpact
 from gridpact.consensus.engines import PAPER_ENGINES, REPLICA_ENGINES
 from gridpact.consensus.raft import Profile
 from gridpact.consensus.state_machine import Decide
-from gridpact.core.errors import InputError, InvariantError
+from gridpact.core.errors import InputError, InvariantError, SettingWarning
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.studies import busy_hosts, commits, market_rounds
 from gridpact.simulation.reports.erasure import file_names, write_without
@@ -78,6 +78,13 @@ def test_the_best_composite_scores_propose_on_the_next_day():
     scores = result.scores[0].composite_micro
     assert {row.commit.leader for row in first.rounds} == set(scores)
     assert {row.commit.leader for row in second.rounds} == set(sorted(scores, key=scores.get)[-4:])
+
+
+def test_a_run_says_if_its_protocol_got_no_scores():
+    with pytest.warns(SettingWarning) as caught:
+        result = gridpact.run(XIONG23, days=2, engine="score-dpos", profile="paper").result
+    assert not result.consensus.has_scores
+    assert any(str(warning.message).startswith("market.voting ") for warning in caught)
 
 
 def test_sdbft_sends_its_papers_messages_and_pbft_its_own(embedded):

@@ -156,7 +156,7 @@ def _check_replay(engine: str, voters: int | None, prefix: str, profile: str) ->
         message = f"{shown(profile)} is not one of: {', '.join(engines)}"
         problems.append(Problem(f"{prefix}profile", message))
     elif engine not in engines[profile]:
-        message = f"{engine} has no profile {profile}; choose one of: {', '.join(engines[profile])}"
+        message = f"the profile {profile} needs one of {', '.join(engines[profile])}, not {engine}"
         problems.append(Problem(f"{prefix}engine", message))
     if voters is not None and voters not in VOTERS:
         message = f"{shown(voters)} is not in {VOTERS[0]}..{VOTERS[-1]} for a simulated protocol"

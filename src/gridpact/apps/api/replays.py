@@ -50,4 +50,5 @@ def run_with_profile(
     started = time.perf_counter()
     consensus = replay_consensus(result, folder, engine, Profile(profile), voters)
     result.timings_s["consensus"] = time.perf_counter() - started
-    return dataclasses.replace(result, consensus=consensus, remarks=adapt_to_replay(result.remarks))
+    remarks = adapt_to_replay(result.remarks, consensus)
+    return dataclasses.replace(result, consensus=consensus, remarks=remarks)

@@ -59,6 +59,11 @@ class ConsensusRun:
     days: tuple[ConsensusDay, ...]
 
     @property
+    def has_scores(self) -> bool:
+        """Whether scores chose or weighted the voters of any day."""
+        return any(day.scores_micro for day in self.days)
+
+    @property
     def rounds(self) -> list[ConsensusRound]:
         """The rounds of all days, in order."""
         return [row for day in self.days for row in day.rounds]

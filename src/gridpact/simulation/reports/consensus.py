@@ -16,9 +16,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class ProtocolFigures:
-    """A protocol's medians over all rounds of a run."""
+    """A protocol's medians over the rounds that have as many voters as a run's last day."""
 
     protocol: str
+    voters: int
     messages: int
     sent_bytes: int
     commit_us: int
@@ -27,15 +28,18 @@ class ProtocolFigures:
 
 def compare_protocols(run: ConsensusRun) -> list[ProtocolFigures]:
     """Return the figures of the run's protocol, and then those of its baseline, if it has one."""
-    rounds = run.rounds
-    own = _compute_medians(run.protocol, [row.commit for row in rounds])
+    # An election reduces the voters after the first day, and with them the messages.
+    voters = len(run.days[-1].weights)
+    rounds = [row for day in run.days if len(day.weights) == voters for row in day.rounds]
+    own = _compute_medians(run.protocol, voters, [row.commit for row in rounds])
     others = [row.baseline for row in rounds if row.baseline]
-    return [own, _compute_medians(run.baseline, others)] if others else [own]
+    return [own, _compute_medians(run.baseline, voters, others)] if others else [own]
 
 
-def _compute_medians(protocol: str, commits: Sequence[Commit]) -> ProtocolFigures:
+def _compute_medians(protocol: str, voters: int, commits: Sequence[Commit]) -> ProtocolFigures:
     return ProtocolFigures(
         protocol=protocol,
+        voters=voters,
         messages=median_low(commit.messages for commit in commits),
         sent_bytes=median_low(commit.sent_bytes for commit in commits),
         commit_us=median_low(commit.commit_us for commit in commits),
@@ -50,7 +54,10 @@ def describe_consensus(run: ConsensusRun) -> str:
         f"with {figures.protocol}"
         for figures in compare_protocols(run)
     )
-    return f"{counted(len(run.rounds), 'simulated round')}; the median one takes {costs}"
+    return (
+        f"{counted(len(run.rounds), 'simulated round')}; among {len(run.days[-1].weights)} voters, "
+        f"the median one takes {costs}, timed until the leader commits"
+    )
 
 
 def summarize_consensus(run: ConsensusRun) -> dict[str, object]:

@@ -33,6 +33,7 @@ from gridpact.simulation.scenario.profiles import has_planners
 if TYPE_CHECKING:
     from gridpact.core.model import AgentPolicy, HomePattern, Member, RunResult, Scenario
     from gridpact.core.model.assets import Battery
+    from gridpact.core.model.consensus_rounds import ConsensusRun
 
 REJECTED = " rejected because "
 MISSED_TARGET = " missed its final charge "
@@ -420,15 +421,20 @@ def list_ineffective_settings(
     return [*warnings.values(), *list_implausible_values(scenario)]
 
 
-def adapt_to_replay(remarks: Iterable[str]) -> tuple[str, ...]:
+def adapt_to_replay(remarks: Iterable[str], replay: ConsensusRun) -> tuple[str, ...]:
     """Return an embedded run's remarks as they hold once its members vote in a simulation."""
     key = "market.participation_permille"
     unrewarded = f"{key} rewards nobody: only real validators report who took part, not a replay"
-    return tuple(
+    kept = tuple(
         unrewarded if remark.startswith(f"{key} ") else remark
         for remark in remarks
         if not remark.startswith("market.voting ")
     )
+    if ENGINES[replay.protocol].named_after_scores and not replay.has_scores:
+        needed = DELEGATED if replay.protocol == "score-dpos" else BY_SCORE
+        reason = f'{replay.protocol} needs "{needed}", two days, and members that earn scores'
+        return (f"market.voting{NO_EFFECT}all votes count equally, because {reason}", *kept)
+    return kept
 
 
 def is_about_setting(warn: str) -> bool:

@@ -45,8 +45,10 @@ BASELINES = {
     "raft": "The baseline is Raft with equal votes. Both times depend on where each day's leader "
     "sits, so another seed can reverse their order.",
     "dpos": "The baseline is our classic DPoS, which commits once every delegate has added two "
-    "more blocks. The paper compares only the share of malicious delegates, which this run lacks.",
-    "pbft": "The baseline is our PBFT, which needs no bound on the delay of messages to be safe.",
+    "more blocks. Our reading of the paper omits the hashes that all delegates exchange, so it "
+    "sends too few messages. The paper compares only the share of malicious delegates.",
+    "pbft": "The baseline is our PBFT, which needs no bound on the delay of messages to be safe. "
+    "Neither count includes the messages with which members send their bids.",
 }
 LIMITS = (
     "Nothing fails in this replay, the voters execute no blocks and start afresh each day, and "
@@ -60,18 +62,17 @@ def consensus_sections(result: RunResult) -> list[Section]:
     if (run := result.consensus) is None:
         return []
     labels = labels_of(result)
-    has_scores = any(day.scores_micro for day in run.days)
     opening = (
         f"After the run, {len(run.days[0].weights)} members committed its transactions on a "
         f"simulated network with {run.protocol}, in {PROFILES[run.profile]}. "
-        + (SCORES[run.protocol] if has_scores else "Their votes count equally.")
+        + (SCORES[run.protocol] if run.has_scores else "Their votes count equally.")
     )
-    figures = (leaders_figure(run, labels),) if has_scores else ()
+    figures = (leaders_figure(run, labels),) if run.has_scores else ()
     body = joined(
         tag("p", opening),
         *(plot(figure, result.scenario.name) for figure in figures),
-        _tabulate_days(run, labels, has_scores=has_scores),
-        tag("h3", "The median round"),
+        _tabulate_days(run, labels),
+        tag("h3", f"The median round among {len(run.days[-1].weights)} voters"),
         tag("p", f"Both protocols had the same voters, links and rounds. {BASELINES[run.baseline]}")
         if run.baseline
         else Html(),
@@ -86,7 +87,7 @@ def _count_leads(day: ConsensusDay) -> Counter[str]:
     return Counter(row.commit.leader for row in day.rounds)
 
 
-def _tabulate_days(run: ConsensusRun, labels: Mapping[str, str], *, has_scores: bool) -> Html:
+def _tabulate_days(run: ConsensusRun, labels: Mapping[str, str]) -> Html:
     def list_members(values: Iterable[tuple[str, str]]) -> str:
         items = [joined(member_name(name, labels), f" ({value})") for name, value in values]
         shown = [part for item in items[:NAMED_MAX] for part in (", ", item)][1:]
@@ -98,10 +99,10 @@ def _tabulate_days(run: ConsensusRun, labels: Mapping[str, str], *, has_scores: 
         ranked = Counter(day.scores_micro).most_common()
         scores = list_members((name, fixed(score, POINT_MICRO, 1)) for name, score in ranked)
         row = (day.day, count_text(len(day.weights)), list_members(leads))
-        rows.append((*row, scores or "none yet") if has_scores else row)
+        rows.append((*row, scores or "none yet") if run.has_scores else row)
     headings = [Heading("Day", holds="time"), Heading("Voters")]
     headings.append(Heading("Leaders", "rounds", holds="words"))
-    if has_scores:
+    if run.has_scores:
         headings.append(Heading("Scores of the day before", "points", holds="words"))
     return wide_table("Leaders of each day", headings, rows)
 
