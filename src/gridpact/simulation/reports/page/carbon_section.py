@@ -82,7 +82,7 @@ def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
         tag(
             "div",
             _render_physical_totals(totals),
-            _render_contractual_totals(totals) if stated else Html(),
+            _render_contractual_totals(result, totals) if stated else Html(),
             class_="columns",
         ),
         tag("p", PHYSICAL),
@@ -120,14 +120,14 @@ def _render_physical_totals(totals: CarbonTotals) -> Html:
     return small_table("Traced (by power flow)", rows)
 
 
-def _render_contractual_totals(totals: CarbonTotals) -> Html:
+def _render_contractual_totals(result: RunResult, totals: CarbonTotals) -> Html:
     bought, supplied = totals.contractual_bought_wh, totals.contractual_supplied_wh
+    # With certificates, only a retired certificate makes energy count as the members'.
+    own = "Covered by certificates" if result.certificates else "Bought from members"
+    rest = "Not covered" if result.certificates else "Bought from suppliers"
     rows = [
-        (f"Bought from members, {kwh_text(bought)} kWh", mass_text(totals.contractual_bought_ug)),
-        (
-            f"Bought from suppliers, {kwh_text(supplied)} kWh",
-            mass_text(totals.contractual_supplied_ug),
-        ),
+        (f"{own}, {kwh_text(bought)} kWh", mass_text(totals.contractual_bought_ug)),
+        (f"{rest}, {kwh_text(supplied)} kWh", mass_text(totals.contractual_supplied_ug)),
     ]
     return small_table("Market-based (by contract)", rows)
 
