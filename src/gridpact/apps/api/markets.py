@@ -115,8 +115,8 @@ def clear(market: str | Callable[..., Any], data: Any, **options: Any) -> dict[s
         InputError: the market, data or options are invalid; lists all problems.
         SolveError: no solver reaches the tolerances for the microgrids.
     Warns:
-        SettingWarning: the prices of orders, or `retail`, look like cents, or no contract is
-            delivered at all.
+        SettingWarning: the prices of orders, or `retail`, look like cents, or neither party
+            meters any energy for any contract.
 
     >>> import gridpact
     >>> gridpact.clear("auction", "orders.csv")["trades"]  # doctest: +SKIP
