@@ -1,9 +1,10 @@
-"""A run on SDBFT validators, whose client reads its validator's state directly."""
+"""A run on validators, whose client reads their state directly and joins phase changes."""
 
 import asyncio
 from contextlib import closing
 
 import msgspec
+import pytest
 from tests.unit.simulation.runner.small_day import scenario_in
 
 from gridpact.consensus.pbft.messages import Proof
@@ -56,4 +57,50 @@ def test_a_client_whose_validator_is_killed_reaches_the_same_root(tmp_path):
     finally:
         network.stop()
     assert status.name != first
+    assert status.market_root.hex() == compute_embedded_root(scenario, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "changes", "fatal_round"),
+    [
+        ("raft", {}, 6),  # the second slot's orders
+        ("raft", {}, 7),  # its readings
+        ("pbft", {"sealed_deposit_micro": 1_000_000}, 8),  # its revealed orders
+        ("sdbft", {"gates": 2}, 10),  # the orders of its second gate
+    ],
+)
+def test_joined_phases_survive_the_leaders_death_in_a_slot(
+    protocol, changes, fatal_round, tmp_path
+):
+    scenario = scenario_in(tmp_path, slot_length_s=6 * 3600, **changes)
+    keys = SimulatedKeys(scenario.seed)
+    network = Devnet.create(tmp_path / "network", genesis_of(scenario, keys), protocol)
+
+    class KillingEngine(DirectReadEngine):
+        rounds = 0
+
+        async def receipts(self, ids):
+            self.rounds += 1
+            if self.rounds == fatal_round:  # The transactions are admitted, but have no receipt.
+                status = await self.status()
+                network.kill(status.leader or status.name)
+            return await super().receipts(ids)
+
+    async def trade():
+        engine = await KillingEngine.connect(network.sockets)
+        try:
+            wallet = Wallet(keys, engine.genesis_hash)
+            trader = DayTrader(engine, scenario, load_profiles(scenario), wallet)
+            await trader.trade()
+            assert trader.outbox.joins_phases
+            assert len(network.running) == len(network.homes) - 1
+            return await engine.status()
+        finally:
+            await engine.close()
+
+    try:
+        network.start()
+        status = asyncio.run(trade())
+    finally:
+        network.stop()
     assert status.market_root.hex() == compute_embedded_root(scenario, tmp_path)

@@ -116,16 +116,26 @@ class SimulatedDuties:
         started = time.perf_counter()
         if phase == Phase.CLEARED and (Phase.CLOSED, Phase.REVEALED) in self._steps:
             # Sealed orders exist only in simulations, so no duty ends their reveal period.
-            await self.advance(slot, Phase.CLOSED)
+            await self._run_at(self._plan.compute_gate_s(slot.start_s), slot, Phase.CLOSED)
             (state,) = await self._outbox.engine.values([self._key(slot)])
             if isinstance(state, SlotState) and state.phase == Phase.CLOSED:
-                await self._outbox.move([slot], Phase.REVEALED)
+                await self._outbox.hold([self._outbox.phase(Phase.REVEALED, slot.start_s, 1)])
         time_s = self._plan.compute_due_s(phase, slot.start_s)
         if phase == Phase.FINAL:
             time_s += CARBON_WAIT_S  # the barrier of `final` itself applies the day's carbon
         await self._run_at(time_s, slot, phase)
+        await self._outbox.flush()  # in case nothing was due
         if phase == Phase.CLEARED:
             self._outbox.clearing_s += time.perf_counter() - started
+
+    async def deliver(self, slot: Slot) -> None:
+        """Mark a slot as delivered, if possible in the block of its readings."""
+        last = Phase.CLOSED if (Phase.CLOSED, Phase.DELIVERED) in self._steps else Phase.CLEARED
+        is_traded = self._clock.now_s() >= self._plan.compute_due_s(last, slot.start_s)
+        if self._outbox.joins_phases and is_traded:
+            await self._outbox.hold([self._outbox.phase(Phase.DELIVERED, slot.start_s, 1)])
+        else:
+            await self.advance(slot, Phase.DELIVERED)
 
     async def solve(self, slot: Slot) -> object:
         """Close a slot's gate; return the result of the market's solver, or None if it had no job.

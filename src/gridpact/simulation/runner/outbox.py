@@ -29,10 +29,21 @@ from gridpact.simulation.runner.trade_log import TradeLog
 
 Signed = TransactionRequest | tuple[bytes, bytes]
 """A transaction from `Outbox.by`, or the envelope and sealed payload that a wallet wrote."""
+OnOutcome = Callable[[SubmissionOutcome], None]
+
+# Nonces order only one sender's transactions. A validator forwards up to 256 in one message, which
+# is lost or repeated as a whole, so a phase change at its end cannot overtake the others.
+HELD_MAX = 250
+_OVERTAKEN = {Verdict.GATE_CLOSED, Verdict.NOT_CALLED, Verdict.NOT_REVEALING}
 
 
 class SolverJobError(GridpactError):
     """The operator's solver failed, or the ledger rejected its result."""
+
+
+def _require_accepted(verdict: Verdict) -> None:
+    message = f"the ledger rejected a transaction of the simulation: {verdict.name}"
+    invariant(verdict == Verdict.ACCEPTED, message)
 
 
 class Outbox(Submitter):
@@ -53,6 +64,9 @@ class Outbox(Submitter):
         """Called after each submission, and after each foreign write."""
         self.trusts_wallet = False
         """Whether nobody else signs for the parties, so that their nonces need not be read."""
+        self.joins_phases = False
+        """Whether `hold` delays transactions, so that reads miss them until they are sent."""
+        self._held: list[tuple[TransactionRequest, OnOutcome]] = []
         self.solver_homes: dict[str, Path] = {}
         """The validators' folders by name, if they run the solver instead of the operator."""
         self.advance: Callable[[Slot, Phase], Awaitable[None]]
@@ -95,14 +109,44 @@ class Outbox(Submitter):
         if Phase.CLEARED in phases:
             self.clearing_s += time.perf_counter() - started
 
+    async def hold(
+        self, transactions: Iterable[TransactionRequest], on_outcome: OnOutcome | None = None
+    ) -> None:
+        """Hold transactions back for the next submission or `advance`, if phases are joined."""
+        on_outcome = on_outcome or (lambda outcome: _require_accepted(outcome.verdict))
+        held = [(transaction, on_outcome) for transaction in transactions]
+        if len(self._held) + len(held) > HELD_MAX:
+            await self.flush()
+        self._held += held
+        if not self.joins_phases or len(held) > HELD_MAX:
+            await self.flush()
+
+    async def flush(self) -> None:
+        """Submit the transactions that are held back."""
+        if self._held:
+            await self.submit([])
+
+    async def submit_before(
+        self, transactions: Iterable[TransactionRequest], slot: Slot, phase: Phase
+    ) -> list[SubmissionOutcome]:
+        """Submit transactions, wait until a slot is in a phase, and return their outcomes."""
+        outcomes: list[SubmissionOutcome] = []
+        await self.hold(transactions, outcomes.append)
+        await self.advance(slot, phase)
+        return outcomes
+
     async def submit(
         self, written: Sequence[TransactionRequest], position: Position | None = None
     ) -> list[SubmissionOutcome]:
-        """Submit transactions, and return the result code and nonce of each."""
+        """Submit transactions after the held ones, and return the result code and nonce of each."""
+        held, self._held = self._held, []
+        written = [*(transaction for transaction, _ in held), *written]
         needs_number = any(item.kind in {Kind.PHASE, Kind.BARRIER} for item in written)
-        if position is None and self.trusts_wallet and not needs_number:
+        if self.trusts_wallet:
+            known = position or (await self.read_position(()) if needs_number else Position(0, {}))
             parties = {item.author.party for item in written}
-            position = Position(0, {name: self.wallet.next_nonce(name) - 1 for name in parties})
+            nonces = {name: self.wallet.next_nonce(name) - 1 for name in parties}
+            position = Position(known.phase, {**nonces, **known.nonces})
         outcomes = await super().submit(written, position)
         for transaction, (verdict, nonce) in zip(written, outcomes, strict=True):
             if uses_nonce(verdict):  # Callers may also sign with the wallet itself.
@@ -110,7 +154,11 @@ class Outbox(Submitter):
             if verdict != Verdict.ACCEPTED:
                 self.rejected.count(transaction.author.party, transaction.kind, verdict)
         self._record([outcome.verdict for outcome in outcomes])
-        return outcomes
+        for (_, on_outcome), outcome in zip(held, outcomes, strict=False):
+            is_late = self.joins_phases and outcome.verdict in _OVERTAKEN
+            invariant(not is_late, "a phase change has overtaken an order of the simulation")
+            on_outcome(outcome)
+        return outcomes[len(held) :]
 
     def note_foreign_write(self) -> None:
         """Make later reads include what a validator has submitted itself, past this outbox."""
@@ -133,6 +181,7 @@ class Outbox(Submitter):
                 outcomes = await self.submit(cast("list[TransactionRequest]", list(batch)))
                 verdicts += [outcome.verdict for outcome in outcomes]
             else:
+                await self.flush()
                 signed = cast("Iterable[tuple[bytes, bytes]]", batch)
                 verdicts += self._record(await self.transmit(signed))
         return verdicts
@@ -140,7 +189,4 @@ class Outbox(Submitter):
     async def submit_checked(self, transactions: Iterable[Signed]) -> None:
         """Submit transactions and raise InvariantError if any is rejected."""
         for verdict in await self.send(transactions):
-            invariant(
-                verdict == Verdict.ACCEPTED,
-                f"the ledger rejected a transaction of the simulation: {verdict.name}",
-            )
+            _require_accepted(verdict)

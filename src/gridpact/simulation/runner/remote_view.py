@@ -32,15 +32,15 @@ class RemoteView(LedgerView):
     def __init__(self, genesis: Genesis, members: Sequence[str]) -> None:
         super().__init__(genesis)
         self._members = sorted(members)
-        # Meters are registered before a duty first reads them, and each read costs a round trip.
-        self._fixed = {key(name) for name in members for key in (metering_key, service_key)}
         self._values: dict[str, Wire | None] = {}
         self._needs: dict[Phase | None, set[str]] = defaultdict(set)
         """Keys that each step has needed, with `{}` in place of its slot's start."""
 
     def clear(self) -> None:
-        """Forget the entries that a transaction may have changed."""
-        self._values = {key: self._values[key] for key in self._values.keys() & self._fixed}
+        """Forget the entries that a transaction may have changed; registered meters never do."""
+        metered = (name for name in self._members if self._values.get(metering_key(name)))
+        fixed = {key(name) for name in metered for key in (metering_key, service_key)}
+        self._values = {key: self._values[key] for key in self._values.keys() & fixed}
 
     async def fetch(
         self, engine: EnginePort, keys: Sequence[str], step: Phase | None, start_s: int

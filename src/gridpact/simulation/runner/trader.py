@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InvariantError, invariant
 from gridpact.core.log import get_logger
 from gridpact.core.model import (
@@ -176,6 +177,10 @@ class DayTrader:
         """
         if self.resume_index is None:
             await self._register()
+            engine = self.outbox.engine
+            if isinstance(engine, RemoteEngine) and self.clock is BATCH:
+                # CometBFT gossips transactions one by one, and promises no order between senders.
+                self.outbox.joins_phases = (await engine.status()).engine in REPLICA_ENGINES
         results: list[SlotResult] = []
         for day in range(len(self.profiles.days)):
             results.extend(await self._day(day, progress))
@@ -351,11 +356,12 @@ class DayTrader:
         index, paths = cleared.place, cleared.paths
         slot = self.profiles.slots[index]
         await self.clock.until(slot.end_s)
-        await self.duties.advance(slot, Phase.DELIVERED)
+        await self.duties.deliver(slot)
         if self._routes is not None and paths is not None:
+            await self.outbox.flush()  # Validators check paths against the last block's state.
             body = Curtail(self.scenario.market_id, slot.start_s, 0)
             payload = PathsPayload(bytes.fromhex(paths.queue_hash))
-            await self.outbox.submit_checked([self.outbox.by_operator(Kind.PATHS, body, payload)])
+            await self.outbox.hold([self.outbox.by_operator(Kind.PATHS, body, payload)])
         if self.certificates is not None:
             self.certificates.observe(index, cleared.delivered)
 
@@ -366,8 +372,12 @@ class DayTrader:
         if not self.metering.by_day:
             await self.clock.until(slot.end_s + self.metering.waits_s(slot.start_s))
             readings = await self.metering.of_slot(index, after_restart=self._is_past(index))
-            await self.outbox.submit_checked(readings)
-            await self.duties.advance(slot, Phase.SETTLED)
+            await self.outbox.hold(readings)
+            if self.outbox.joins_phases:  # The duty would first wait for the readings' block.
+                await self.outbox.move([slot], Phase.METERED, Phase.SETTLED)
+            else:
+                await self.duties.advance(slot, Phase.SETTLED)
+        await self.outbox.flush()
         ((state, shared),) = await self._states(index, index + 1)
         result = self._result(cleared, state, shared)
         if progress is not None:
@@ -400,7 +410,7 @@ class DayTrader:
         if exempt_wh and (allow_feed_in := getattr(self.players, "allow_feed_in", None)):
             allow_feed_in(index, exempt_wh)
         body = Curtail(self.scenario.market_id, slot.start_s, 0)
-        await self.outbox.submit_checked(
+        await self.outbox.hold(
             self.outbox.by_operator(Kind.CURTAILMENT, body, payload)
             for payload in list_curtailments(carried.cuts)
         )

@@ -164,12 +164,13 @@ class MicrogridAgents:
         rows = (row for row, is_member in enumerate(self._day.is_member) if is_member)
         order = sorted(rows, key=self._names.__getitem__)
         body = PlaceBid(self._outbox.market, slot.start_s)
-        await self._outbox.send(
+        transactions = (
             self._outbox.by(
                 self._names[row], *build_bid_transaction(body, bids[row]), expiry_s=slot.start_s
             )
             for row in order
         )
+        await self._outbox.hold(transactions, lambda _: None)  # a bid may be rejected
 
     def deliver_offline(self, index: int) -> PhysicalFlows:
         """Operate every microgrid without an agreement."""

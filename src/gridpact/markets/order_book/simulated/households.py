@@ -85,9 +85,7 @@ class OrderBookAgents(HouseholdAgents):
             unfilled_wh = _add(wanted_wh, self._traded_wh, -1)
             placed = await self._orders.place(index, unfilled_wh, self._prices[index], gate)
             if self._orders.sealed:
-                await self._outbox.advance(slot, Phase.CLOSED)
                 await self._orders.reveal(index)
-            await self._outbox.advance(slot, Phase.CLEARED)
             sellers = {order.participant_id for order in placed if order.side == Side.OFFER}
             engine, market = self._outbox.engine, self._outbox.market
             # Concurrent reads wait for a remote engine only once.

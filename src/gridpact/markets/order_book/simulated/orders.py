@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.codec import encode, sha256
-from gridpact.core.model import PlacedOrder, Side, Verdict
+from gridpact.core.model import Phase, PlacedOrder, Side, Slot, Verdict
 from gridpact.core.registry import MARKETS
 from gridpact.core.units import MS_PER_S
 from gridpact.ledger.rules.keys import position_key
@@ -57,7 +57,7 @@ class OrderSender(Quoter):
     async def place(
         self, index: int, wanted_wh: Sequence[int], prices: SlotPrices, gate: int
     ) -> tuple[PlacedOrder, ...]:
-        """Submit one order for each member that has arrived; sealed orders are revealed later.
+        """Submit an order for each member that has arrived, and clear them unless they are sealed.
 
         A member arrives when it signs its order. The gates divide the trading period equally, and
         the part of an order that earlier gates left unfilled rests in the book.
@@ -80,19 +80,20 @@ class OrderSender(Quoter):
         resting = await self._read_resting_senders(slot.start_s) if gate else set()
         new = [quote for quote in arrived if quote.participant_id not in resting]
         if self.sealed:
-            self._pending = await self._seal(slot.start_s, new)
+            self._pending = await self._seal(slot, new)
             accepted = {pending.quote.participant_id for pending in self._pending}
         else:
             body = PlaceOrder(scenario.market_id, slot.start_s)
-            verdicts = await self._outbox.send(
+            orders = (
                 self._outbox.by(
                     quote.participant_id, Kind.ORDER, body, _payload(quote), expiry_s=slot.start_s
                 )
                 for quote in new
             )
-            sent = zip(new, verdicts, strict=True)
+            outcomes = await self._outbox.submit_before(orders, slot, Phase.CLEARED)
+            sent = zip(new, outcomes, strict=True)
             accepted = {
-                quote.participant_id for quote, verdict in sent if verdict == Verdict.ACCEPTED
+                quote.participant_id for quote, (verdict, _) in sent if verdict == Verdict.ACCEPTED
             }
         if self._outbox.trade_log is not None:
             entered = (quote for quote in new if quote.participant_id in accepted)
@@ -112,8 +113,9 @@ class OrderSender(Quoter):
         stored = await self._outbox.engine.values(keys)
         return {name for name, orders in zip(names, stored, strict=True) if orders is not None}
 
-    async def _seal(self, start_s: int, orders: Sequence[PlacedOrder]) -> list[_SealedOrder]:
-        """Submit each order's hash commitment; return the orders that the ledger accepted."""
+    async def _seal(self, slot: Slot, orders: Sequence[PlacedOrder]) -> list[_SealedOrder]:
+        """Submit each order's hash commitment and close the gate; return the accepted orders."""
+        start_s = slot.start_s
         keys, market = self._outbox.wallet.keys, self._scenario.market_id
         quoted, sent = [], []
         for quote in orders:
@@ -123,7 +125,7 @@ class OrderSender(Quoter):
             body = SealOrder(market, start_s, order_commitment(sender, market, start_s, hashed))
             quoted.append((quote, salt))
             sent.append(self._outbox.by(sender, Kind.SEALED_ORDER, body, expiry_s=start_s))
-        outcomes = await self._outbox.submit(sent)
+        outcomes = await self._outbox.submit_before(sent, slot, Phase.CLOSED)
         return [
             _SealedOrder(quote, nonce, salt)
             for (quote, salt), (verdict, nonce) in zip(quoted, outcomes, strict=True)
@@ -131,9 +133,10 @@ class OrderSender(Quoter):
         ]
 
     async def reveal(self, index: int) -> None:
-        """Reveal the slot's sealed orders after gate closure."""
-        start_s = self._profiles.slots[index].start_s
-        await self._outbox.send(self._revelation(pending, start_s) for pending in self._pending)
+        """Reveal the slot's sealed orders after gate closure, and clear them."""
+        slot = self._profiles.slots[index]
+        revelations = (self._revelation(pending, slot.start_s) for pending in self._pending)
+        await self._outbox.submit_before(revelations, slot, Phase.CLEARED)
         self._pending = []
 
     def _revelation(self, order: _SealedOrder, start_s: int) -> TransactionRequest:

@@ -86,14 +86,14 @@ class RequestAgents(HouseholdAgents):
             if gate:
                 await self._outbox.move([slot], Phase.OPEN)
             requested = await self._request(index, gate)
-            await self._outbox.advance(slot, Phase.CLOSED)
             (call,) = await self._outbox.engine.values(
                 [call_key(self._scenario.market_id, start_s)]
             )
             offered = {}
             if isinstance(call, SupplyCall):
                 offered = await self._offer(index, gate, call, requested, trades)
-            await self._outbox.advance(slot, Phase.CLEARED)
+            else:
+                await self._outbox.advance(slot, Phase.CLEARED)
             before_wh = sum(trade.energy_wh for trade in trades)
             if offered:
                 trades = await self._trades(index)
@@ -124,7 +124,7 @@ class RequestAgents(HouseholdAgents):
             )
         }
         if not band:
-            return {}
+            return await self._send(Kind.REQUEST, index, gate, {})
         highest = self._compute_own_limits(index, self._payer).highest_micro_per_kwh
         limits = (highest - self._population.shares.fees_micro_per_kwh).clip(max=band[-1]).tolist()
         wanted = {
@@ -175,10 +175,10 @@ class RequestAgents(HouseholdAgents):
     async def _send(
         self, kind: Kind, index: int, gate: int, orders: Mapping[int, tuple[int, int]]
     ) -> dict[int, int]:
-        """Submit a request or offer of (Wh, price) per member row; return accepted Wh by row."""
-        start_s = self._slots[index].start_s
+        """Submit (Wh, price) by member row and end that stage; return the accepted Wh by row."""
+        slot, start_s = self._slots[index], self._slots[index].start_s
         body = RequestBody(self._scenario.market_id, start_s)
-        verdicts = await self._outbox.send(
+        transactions = (
             self._outbox.by(
                 self._members[row].participant_id,
                 kind,
@@ -188,9 +188,11 @@ class RequestAgents(HouseholdAgents):
             )
             for row, (wh, price) in orders.items()
         )
+        phase = Phase.CLOSED if kind == Kind.REQUEST else Phase.CLEARED
+        outcomes = await self._outbox.submit_before(transactions, slot, phase)
         return {
             row: wh
-            for (row, (wh, _)), verdict in zip(orders.items(), verdicts, strict=True)
+            for (row, (wh, _)), (verdict, _) in zip(orders.items(), outcomes, strict=True)
             if verdict == Verdict.ACCEPTED
         }
 
