@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 MANDATE_LIFETIME = timedelta(days=3 * 365)
 """A mandate expires 36 months after its last use."""
 
-_NO_MEMBER_IBAN = Message(
+NO_MEMBER_IBAN = Message(
     "The member has no IBAN. Add it to the member's details, or settle the amount by hand."
 )
 _ID_LETTERS = "äöüÄÖÜßłŁøØđĐ"
@@ -119,7 +119,7 @@ def schedule(
         sent = BatchItem(
             item.reference, item.open_cents, route, account, signed, order.end_to_end_id
         )
-        faults = list(_check_account(holder, _NO_MEMBER_IBAN))
+        faults = list(_check_account(holder, NO_MEMBER_IBAN))
         if account and account == iban.compact(community.iban):
             faults.append(_OWN_ACCOUNT)
         faults += check_returns(sent, order.history, retries)

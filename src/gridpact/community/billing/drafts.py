@@ -223,6 +223,13 @@ class Writer:
         has_other_holder = self.account_holder not in ("", self.community.name)
         pair = (self.community, member.party)
         seller, buyer = pair if kind == "invoice" else pair[::-1]
+        holdings = [
+            holding
+            for holding in member.holdings
+            if (holding.takes if kind == "invoice" else holding.gives)
+            and holding.first_day <= self.last_day
+            and holding.last_day >= self.first_day
+        ]
         draft = Document(
             number="",
             kind=kind,
@@ -232,15 +239,8 @@ class Writer:
             last_day=self.last_day,
             seller=seller,
             buyer=buyer,
-            metering_points=tuple(
-                dict.fromkeys(
-                    holding.point
-                    for holding in member.holdings
-                    if (holding.takes if kind == "invoice" else holding.gives)
-                    and holding.first_day <= self.last_day
-                    and holding.last_day >= self.first_day
-                )
-            ),
+            metering_points=tuple(dict.fromkeys(holding.point for holding in holdings)),
+            held_days=self._find_held_days(holdings) if holdings else UNSET,
             lines=lines,
             reference="",
             mandate=member.mandate if collects else None,
@@ -262,6 +262,12 @@ class Writer:
         if comparison and is_compared:
             notes = [*notes, comparison]
         return replace(draft, lines=lines, notes=tuple(notes))
+
+    def _find_held_days(self, holdings: Sequence[Holding]) -> tuple[date, date] | UnsetType:
+        first_day = max(self.first_day, min(holding.first_day for holding in holdings))
+        last_day = min(self.last_day, max(holding.last_day for holding in holdings))
+        days = first_day, last_day
+        return UNSET if days == (self.first_day, self.last_day) else days
 
     def _sum_parts(self, compared: Sequence[ComparedEnergy]) -> tuple[ComparedPart, ...]:
         """Add up the energy with the same prices and VAT; corrections and months stay apart."""

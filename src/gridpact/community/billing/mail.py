@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
     from datetime import datetime
 
+    from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing import Document
     from gridpact.community.office import Office
 
@@ -99,11 +100,7 @@ def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list
     """
     require_issued(office)
     folder, bills = office.folder / DOCUMENTS / period, read_bills(office, period)
-    by_member: dict[str, list[Document]] = defaultdict(list)
-    for bill in bills:
-        by_member[bill.member] += bill.documents
-    documents = [document for bill in bills for document in bill.documents]
-    numbers = {document.number for document in documents}
+    numbers = {document.number for bill in bills for document in bill.documents}
     if not numbers or not all((folder / f"{number}.pdf").exists() for number in numbers):
         text = Message(
             "The period is not closed, or PDFs are missing. Close it: `{command}`",
@@ -118,6 +115,17 @@ def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list
         raise InputError(
             [Problem("--again", f"{', '.join(unknown)}: not a document number of {period}")]
         )
+    return list_letters(office, period, bills, again)
+
+
+def list_letters(
+    office: Office, period: str, bills: Sequence[ClosedBill], again: Collection[str] = ()
+) -> list[Letter]:
+    """Return the result of `letters_of` for a period's bills, without looking for their PDFs."""
+    by_member: dict[str, list[Document]] = defaultdict(list)
+    for bill in bills:
+        by_member[bill.member] += bill.documents
+    documents = [document for bill in bills for document in bill.documents]
     records = {record.number: record for record in read_deliveries(office, period)}
     sent = records.keys() - set(again)
     cancelled = {document.cancels for document in documents} - records.keys() - {""}

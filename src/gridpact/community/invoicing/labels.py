@@ -67,6 +67,8 @@ def name_amount_due(document: Document, payment: Payment) -> Message:
     own_cents = document.total_cents + document.withheld_cents
     if payment == "receive" and own_cents * document.due_cents < 0:
         return Message("You get back")
+    if payment == "nothing" and (document.earlier_cents or 0) > 0:
+        return Message("Nothing to pay for this invoice")
     return {
         "pay": Message("To pay by {day}", day=document.due),
         "collect": Message("We collect on {day}", day=document.due),

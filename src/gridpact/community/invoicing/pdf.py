@@ -194,6 +194,9 @@ def _facts(document: Document, translator: Translator) -> list[str]:
                 points=", ".join(points),
             )
         )
+    if document.held_days:
+        days = translator.format_period(*document.held_days)
+        facts[-1] += " · " + translator.gettext("Your days: {days}", days=days)
     numbers = labels.list_tax_numbers(document.member, translator)
     is_seller = document.kind == "self_billed"
     if all(line.vat.category != "O" for line in document.lines):

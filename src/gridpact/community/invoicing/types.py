@@ -351,6 +351,8 @@ class Document:
     The hash belongs to the buyer's records, and so outlasts the seller's erasure. A document with
     supplier's prices that the ledger does not have gets one too, so that no guess confirms those.
     """
+    held_days: tuple[date, date] | UnsetType = UNSET
+    """The member's first and last day with `metering_points`, unless they are the period's."""
 
     def drop_figures(self) -> Document:
         """Return the document as earlier versions wrote it, with a comparison before fees."""

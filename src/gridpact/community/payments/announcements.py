@@ -80,6 +80,8 @@ def _state_earlier_amounts(
     documents = read_due_documents(office)
     # A payment may have come since the bank's last statement, so the calendar does not decide.
     known_until = booked_until(office) or date.min
+    # An invoice with nothing to pay must not hide a debt, even if that is not overdue.
+    cleared = {find_account(d) for d in drafts if d.purpose == "invoice" and not d.due_cents}
     sums: Counter[tuple[str, str]] = Counter()
     for due in dues(office):
         item, reference = due.item, due.item.reference
@@ -91,8 +93,9 @@ def _state_earlier_amounts(
         is_overdue = item.due < known_until and not due.carried_from
         # A credit note is paid out, and announces that itself.
         is_payout = reference in documents and documents[reference].kind == "self_billed"
-        if is_overdue if cents > 0 else not is_payout:
-            sums[item.member.id, parse_issuer(item.documents[-1])] += cents
+        account = item.member.id, parse_issuer(item.documents[-1])
+        if (is_overdue or account in cleared) if cents > 0 else not is_payout:
+            sums[account] += cents
     is_pending = any(entry.state in PENDING for entry in entries_of(office).values())
     possible_payers = find_suggested_members(Reconciliation(office)) if +sums and is_pending else {}
     for bill in bills:

@@ -378,6 +378,15 @@ def _list_dues(office: Office) -> Iterator[Due]:
             yield due
 
 
+def list_members_without_iban(office: Office) -> set[str]:
+    """Return the ids of the members who must enter an IBAN before they get a payout."""
+    profile = office.settings.general_profile
+    if not (profile.sepa or profile.qr_bill):  # Banks elsewhere may have no IBANs.
+        return set()
+    people = (person for person in read_people(office.folder) if not person.is_forgotten)
+    return {person.id for person in people if not person.member.party.iban}
+
+
 def require_at_rest(due: Due, name: str) -> None:
     """Raise InputError if an amount is in a SEPA file, or its document awaits a replacement."""
     if due.sent:

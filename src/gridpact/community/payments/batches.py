@@ -60,6 +60,15 @@ def files_for_bank(office: Office, now: datetime) -> SepaFiles:
     return plan_files(office, _list_batches(office, without=unwritten), now)
 
 
+def list_next_references(office: Office, now: datetime) -> set[str]:
+    """Return the payment references in `files_for_bank`; none if no file can be written."""
+    try:
+        batches = files_for_bank(office, now).batches
+    except InputError:
+        return set()
+    return {item.reference for batch in batches for item in batch.items}
+
+
 def require_issued_items(office: Office, files: SepaFiles) -> None:
     """Raise InputError if the files rest on a document whose issue is unfinished."""
     require_payable(office, (item.reference for batch in files.batches for item in batch.items))

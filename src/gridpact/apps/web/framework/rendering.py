@@ -51,8 +51,7 @@ def render(
         site=context.site,
         folder=context.folder,
         layout=f"layouts/{_LAYOUTS.get(context.role, 'office')}.html",
-        # The demo runs on a rehearsal's clock too, but shows its payments as if they were real.
-        is_nothing_owed=context.site.is_rehearsal and not context.folder.is_demo,
+        is_nothing_owed=context.site.is_rehearsal,
         links=links,
         current_section=find_current(links, context.path),
         help_path=find_help_path(context),

@@ -9,8 +9,8 @@ from typing import NamedTuple
 from gridpact.apps.web.member.returned_debits import describe_return, find_return
 from gridpact.community.database.bank import State
 from gridpact.community.invoicing import Document
-from gridpact.community.invoicing.labels import name_set_off
-from gridpact.community.payments.balances import Due
+from gridpact.community.invoicing.labels import REHEARSAL, name_set_off
+from gridpact.community.payments.balances import Due, list_members_without_iban
 from gridpact.community.payments.direct import DirectItem
 from gridpact.community.views.books.labels import describe_unpaid
 from gridpact.community.views.snapshot import Snapshot
@@ -90,6 +90,13 @@ def sum_open_amounts(snapshot: Snapshot, member: str) -> OpenSums:
 
 def describe_payment(snapshot: Snapshot, member: str, document: Document) -> PaymentState:
     """Return the state of one of a member's documents, as far as the bank's entries are booked."""
+    state = _find_state(snapshot, member, document)
+    if document.rehearsal and state.tone in {"wait", "bad"}:  # As its PDF, it asks for nothing.
+        return PaymentState(Message("Rehearsal"), "", [REHEARSAL])
+    return state
+
+
+def _find_state(snapshot: Snapshot, member: str, document: Document) -> PaymentState:
     own = (other for _, bill in snapshot.list_bills(member) for other in bill.documents)
     if any(other.cancels == document.number for other in own):
         return PaymentState(_CANCELLED, "", [])
@@ -190,7 +197,6 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
         return PaymentState(Message("Carried forward"), "", [detail])
     # A payment may have come since the bank's last statement, so the calendar does not decide.
     is_late = snapshot.booked_until is not None and due.item.due < snapshot.booked_until
-    person = snapshot.people[member]
     if due.cents > 0:
         is_collected = _is_collected(snapshot, member, due)
         if not is_collected and member in snapshot.possible_payers:
@@ -209,11 +215,9 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
         if is_collected:
             return _describe_debit(due, amount)
         return _describe_transfer(due, amount, is_late=is_late)
-    # Payouts go to the current account, which may differ from the one on the document.
-    iban = (due.item.member if person.is_forgotten else person.member.party).iban
     if due.sent is not None:
         detail = Message("You get {amount} on {day}", amount=amount, day=due.sent)
-    elif snapshot.booked_until is not None and not iban:
+    elif member in list_members_without_iban(snapshot.office):
         detail = Message("You get {amount}, but the office lacks your IBAN", amount=amount)
         return PaymentState(_PAYOUT, "bad", [detail], lacks_iban=True)
     elif document.kind == "invoice":

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.billing.documents import ENERGY_KINDS
 from gridpact.community.billing.issue_log import list_unreplaced, read_closed_bills
+from gridpact.community.billing.office_rows import OfficeRows
+from gridpact.community.billing.series import Series
 from gridpact.community.findings import Finding, Level
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task
@@ -32,6 +34,7 @@ from gridpact.ledger.supply.bills import parse_contract
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from gridpact.community.database.ended_holdings import EndedHoldings
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.core.model import LineKind
@@ -39,7 +42,7 @@ if TYPE_CHECKING:
 
 
 class Correction(NamedTuple):
-    """The change to a member's energy amount on a future document; fees are not included."""
+    """The change to a member's energy and fees of invoiced periods, on a future document."""
 
     member: str
     """The member's name."""
@@ -51,11 +54,13 @@ class Correction(NamedTuple):
     """Number of the cancelled document whose replacement shows the change.
 
     It is empty if the change waits for the next period to be closed. A replacement takes only
-    the energy of its own period.
+    the amounts of its own period.
     """
     days: tuple[date, ...]
-    """The days whose amounts change."""
+    """The days whose energy amounts change."""
     currency: str
+    fee_nano: int = 0
+    """The part of the amount that corrects the community's fees."""
 
     def __str__(self) -> str:
         return str(self.describe())
@@ -66,7 +71,6 @@ class Correction(NamedTuple):
         amount: str | Message = money_text(abs(self.amount_nano))
         if 0 < abs(self.amount_nano) < NANO_PER_CENT:
             amount = Message("less than {amount}", amount=money_text(NANO_PER_CENT))
-        first, last = Plain(self.days[0]), Plain(self.days[-1])
         return join_messages(
             " ",
             Message(
@@ -80,31 +84,79 @@ class Correction(NamedTuple):
             Message("on the document in place of {replaces},", replaces=self.replaces)
             if self.replaces
             else Message("on the next regular document,"),
-            Message("for the energy of {first}", first=first)
-            if first == last
-            else Message(
-                "for the energy of {days} days from {first} to {last}",
-                days=len(self.days),
-                first=first,
-                last=last,
-            ),
+            self._describe_days() if self.days else Message("for fees of invoiced periods"),
+            Message("and for fees") if self.days and self.fee_nano else "",
+        )
+
+    def _describe_days(self) -> Message:
+        first, last = Plain(self.days[0]), Plain(self.days[-1])
+        if first == last:
+            return Message("for the energy of {first}", first=first)
+        return Message(
+            "for the energy of {days} days from {first} to {last}",
+            days=len(self.days),
+            first=first,
+            last=last,
         )
 
 
+class _Change(NamedTuple):
+    """A part of a correction: the energy of one day, or one row of fees."""
+
+    series: Series
+    period: str
+    before_vat: bool
+    amount_nano: int
+    """Positive in the member's favour."""
+    day: date | None = None
+    """None for a fee."""
+
+
 def corrections(
-    office: Office, people: Sequence[Person], tasks: Sequence[Task]
+    office: Office,
+    people: Sequence[Person],
+    tasks: Sequence[Task],
+    ended: Mapping[str, EndedHoldings] | None = None,
 ) -> Iterator[Correction]:
-    """Yield the corrections to invoiced days that the planned transactions would cause."""
+    """Yield the corrections to invoiced periods that planned members and transactions would cause.
+
+    Args:
+        ended: the records of ended days that are stored with `people`; None if no member changes.
+    """
+    changes = list(_compare_energy(office, people, tasks))
+    if ended is not None:
+        changes += _compare_fees(office, people, ended)
+    if not changes:
+        return
+    known = read_closed_bills(office)
+    replacing = {
+        (Series(papers.member, old.kind, papers.seller), period): old.number
+        for period in known
+        for papers, old in list_unreplaced(known, period)
+    }
+    groups: dict[tuple[str, str, str, bool], list[_Change]] = defaultdict(list)
+    for change in changes:
+        where = replacing.get((change.series, change.period), "")
+        groups[change.series.member, change.series.issuer, where, change.before_vat].append(change)
+    positions = {person.id: index for index, person in enumerate(people)}
+    for key in sorted(groups, key=lambda key: positions[key[0]]):
+        member, _, where, before_vat = key
+        days = tuple(sorted({change.day for change in groups[key] if change.day}))
+        fee_nano = sum(change.amount_nano for change in groups[key] if not change.day)
+        if days or fee_nano:
+            name = people[positions[member]].member.name
+            amount_nano = sum(change.amount_nano for change in groups[key])
+            currency = office.settings.currency
+            yield Correction(name, amount_nano, before_vat, where, days, currency, fee_nano)
+
+
+def _compare_energy(
+    office: Office, people: Sequence[Person], tasks: Sequence[Task]
+) -> Iterator[_Change]:
     if not (days := _find_invoiced_days(office, tasks)):
         return
     relevant = {None, *days}  # changes of terms have no day
     settled, _ = simulate(office, (t for t in tasks if getattr(t.body, "day", None) in relevant))
-    known = read_closed_bills(office)
-    replacing = {
-        (papers.member, papers.seller, period, old.kind): old.number
-        for period in known
-        for papers, old in list_unreplaced(known, period)
-    }
     # The empty party is the community.
     statuses = {"": office.settings.vat} | {p.id: p.member.vat_timeline for p in people}
     rules = office.settings.general_profile.vat
@@ -116,30 +168,40 @@ def corrections(
 
     sellers_invoice = get_mode(office).issuer == "seller"
     for person in (person for person in people if not person.member.is_own):
-        papers: dict[tuple[str, str, bool], dict[str, int]] = defaultdict(lambda: defaultdict(int))
-        for day, (line, kind) in product(sorted(days), ENERGY_KINDS.items()):
+        for day, (line, kind) in product(
+            sorted(map(date.fromisoformat, days)), ENERGY_KINDS.items()
+        ):
             if sellers_invoice and kind == "self_billed":  # The buyers' invoices show the change.
                 continue
-            key = member_day_key(person.id, MARKET, day)
+            key = member_day_key(person.id, MARKET, day.isoformat())
             before, after = (
                 _sum_by_seller(entries, key, line) for entries in (office.entries, settled.entries)
             )
             for seller in sorted({*before, *after}):
-                if after[seller] != before[seller]:
-                    period = office.settings.period(date.fromisoformat(day))
-                    where = replacing.get((person.id, seller, period, kind), "")
-                    parties = (person.id, "") if kind == "self_billed" else (seller, person.id)
-                    before_vat = is_taxed(*parties, date.fromisoformat(day))
-                    papers[seller, where, before_vat][day] += after[seller] - before[seller]
-        for (_, where, before_vat), changes in papers.items():
-            yield Correction(
-                person.member.name,
-                sum(changes.values()),
-                before_vat,
-                where,
-                tuple(map(date.fromisoformat, changes)),
-                office.settings.currency,
-            )
+                if amount_nano := after[seller] - before[seller]:
+                    series = Series(person.id, kind, seller)
+                    period = office.settings.period(day)
+                    yield _Change(series, period, is_taxed(*series.parties, day), amount_nano, day)
+
+
+def _compare_fees(
+    office: Office, people: Sequence[Person], ended: Mapping[str, EndedHoldings]
+) -> Iterator[_Change]:
+    """Yield the fee corrections of the next invoices as they are now, less those with `people`."""
+    if not read_closed_bills(office):
+        return
+    before, after = get_mode(office).read_facts(), get_mode(office).read_facts()
+    periods = before.list_unfinished()
+    after.changed |= before.changed  # Facts are inferred and stored before the members change.
+    after.people = {person.id: person for person in people if not person.is_forgotten}
+    after.ended_holdings = after.ended_holdings | dict(ended)
+    changed = [key for key, person in after.people.items() if before.people.get(key) != person]
+    for sign, facts in ((1, before), (-1, after)):
+        rows = OfficeRows(facts)
+        invoiced = filter(facts.has_parties, (Series(member, "invoice") for member in changed))
+        for series, period in product(invoiced, periods):
+            for row in rows.correct_fees(series, period):
+                yield _Change(series, period, row.vat.category == "S", sign * row.amount_nano)
 
 
 def note_further_corrections(office: Office, tasks: Sequence[Task]) -> list[Finding]:
@@ -162,8 +224,8 @@ def note_further_corrections(office: Office, tasks: Sequence[Task]) -> list[Find
     if not items:
         return []
     scope = Message(
-        "The corrections shown here cover only energy. These amounts can change too, also on later "
-        "documents: {items}.",
+        "The corrections shown here cover only energy and the community's fees. These amounts can "
+        "change too, also on later documents: {items}.",
         items=join_messages(", ", *items),
     )
     advice = Message(

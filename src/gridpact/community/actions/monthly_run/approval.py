@@ -180,7 +180,9 @@ class FetchBankFile(Action[Path, Path]):
     def apply(self, session: Session, preview: Path) -> ActionOutcome[Path]:
         """Note the download, and return the file's path."""
         folder, path = session.office.folder, preview
-        run = read_runs(folder).get(self.period)
+        runs = read_runs(folder)
+        # A period that a command has closed has no run, and any other can keep the record.
+        run = runs.get(self.period) or next(reversed(runs.values()), None)
         if run and path.name not in run.downloaded:
             save_run(folder, replace(run, downloaded=(*run.downloaded, path.name)))
         return ActionOutcome(path, Message("{file} was downloaded.", file=path.name))

@@ -19,6 +19,7 @@ from gridpact.community.actions.types import (
     compute_digest,
 )
 from gridpact.community.banking import OpenItem
+from gridpact.community.banking.sepa_rules import NO_MEMBER_IBAN, locate
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, Entry
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.statements import save_mappings
@@ -27,7 +28,8 @@ from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.members.directory import read_people
 from gridpact.community.payments.approvals import has_limit
 from gridpact.community.payments.bad_debts import describe_late_payment
-from gridpact.community.payments.balances import entries_of, read_owners
+from gridpact.community.payments.balances import entries_of, list_members_without_iban, read_owners
+from gridpact.community.payments.batches import list_next_references
 from gridpact.community.payments.cash import (
     add_cash_payment,
     record_cash_payment,
@@ -277,13 +279,23 @@ class ConfirmRefunds(Action[list[OpenItem], list[OpenItem]]):
             if owners[item.reference] in erased
         )
         findings += list_findings("member_erased", Level.WARNING, by_hand)
+        without_iban = list_members_without_iban(office)
+        stuck = (item for item in plan.preview if owners[item.reference] in without_iban)
+        requests = (Problem(locate(item), NO_MEMBER_IBAN) for item in stuck)
+        findings += list_findings("payment_left_out", Level.WARNING, requests)
         return replace(plan, findings=findings)
 
     def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[list[OpenItem]]:
-        """Release the amounts."""
-        items = bookings.confirm_refunds(session.office, self.invoices)
-        amount = _to_money(session.office, -sum(item.open_cents for item in items))
-        return ActionOutcome(items, Message("The next payout refunds {amount}.", amount=amount))
+        """Release the amounts, and say whether the next bank file really has them."""
+        office = session.office
+        items = bookings.confirm_refunds(office, self.invoices)
+        amount = _to_money(office, -sum(item.open_cents for item in items))
+        if list_next_references(office, session.now) >= {item.reference for item in items}:
+            return ActionOutcome(items, Message("The next payout refunds {amount}.", amount=amount))
+        text = Message(
+            "The refund of {amount} is confirmed, but in no bank file yet.", amount=amount
+        )
+        return ActionOutcome(items, text)
 
 
 @dataclass(frozen=True)

@@ -73,7 +73,7 @@ STATES = {
     "written_off": Message("rest written off"),
     "open": Message("open"),
     "overdue": Message("overdue"),
-    "under_way": Message("with the bank"),
+    "under_way": Message("in a bank file"),
     "overpaid": Message("overpaid"),
     "cancelled": Message("cancelled"),
     "awaiting_replacement": Message("awaiting replacement"),

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from stdnum import iban
 
 from gridpact.community.banking.mentions import BATCH_DELAY_MAX
+from gridpact.community.billing.run_log import read_runs
 from gridpact.community.database.bank import PENDING
 from gridpact.community.findings import Finding, Level
 from gridpact.community.members.change_requests import list_pending_requests
@@ -78,6 +79,18 @@ def check_files(office: Office) -> dict[str, list[Finding]]:
                 for code, reason in reasons
             ]
     return {name: own for name, own in findings.items() if own}
+
+
+def list_undownloaded(office: Office) -> set[str]:
+    """Return the names of the files that nobody has downloaded, and of which nothing is booked.
+
+    Runs record the downloads, so nothing is known about a file that is older than the first run.
+    """
+    if not (runs := read_runs(office.folder).values()):
+        return set()
+    fetched = {name for run in runs for name in run.downloaded}
+    names = _find_unbooked_files(office).keys() - fetched
+    return {name for name in names if not all(run.is_after(name) for run in runs)}
 
 
 def list_earlier_files(office: Office, written: Container[Path]) -> list[Finding]:

@@ -20,7 +20,13 @@ from gridpact.community.database.reminders import Reminder, select_reminders
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.database.shares import make_share_reference
 from gridpact.community.database.versions import read_version
-from gridpact.community.payments.balances import batches_of, booked_until, dues, entries_of
+from gridpact.community.payments.balances import (
+    batches_of,
+    booked_until,
+    dues,
+    entries_of,
+    list_members_without_iban,
+)
 from gridpact.community.payments.batches import files_for_bank, require_issued_items
 from gridpact.community.payments.debit_history import DebitHistory, UnclearReturn
 from gridpact.community.payments.diverted_transfers import find_diverted_payers
@@ -174,12 +180,14 @@ class Finances:
     @cached_property
     def open_amounts(self) -> list[OpenAmount]:
         """The open amounts, problems first."""
-        return list_open_amounts(
+        amounts = list_open_amounts(
             *(dues(self.office), self.records, self.next_files, self.reminders, self.today),
             coverage=self.coverage,
             likely_payers=self.likely_payers,
             diverted=self.diverted,
         )
+        without_iban = list_members_without_iban(self.office)
+        return [item._replace(lacks_iban=item.member in without_iban) for item in amounts]
 
     @cached_property
     def flows(self) -> Flows:

@@ -50,6 +50,8 @@ class OpenAmount(NamedTuple):
     can_remind: bool
     diverted: str = ""
     """The id of a bank entry that seems to be the member's payment, but is booked otherwise."""
+    lacks_iban: bool = False
+    """Whether a payout to the member can be in no file until its IBAN is known."""
 
     @property
     def is_remainder(self) -> bool:

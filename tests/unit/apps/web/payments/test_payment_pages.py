@@ -185,7 +185,7 @@ def test_unmatched_entries_are_assigned_refunded_categorized_and_undone(office, 
     assert OUTDATED in words_of(moved)
     assert list_open(june) == [0, -160, -204]
     refund = press(office, open_item(office, june, "2026-0003"), "Confirm the refund")
-    assert "refunds €2.04 to Ben" in refund.text
+    assert "refunds €2.04." in refund.text
     assert "To pay out €3.64" in words_of(office.get(f"{PATH}/files"))
 
     entry = office.get(f"{PATH}/entries/E3")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.office.billing import questions
@@ -9,7 +10,7 @@ from gridpact.apps.web.office.billing.periods import PATH, Period
 from gridpact.apps.web.office.billing.unrecorded import UNRECORDED
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.actions.billing.issuance.readiness import check_periods
-from gridpact.community.billing.mail import by_hand, letters_of
+from gridpact.community.billing.mail import by_hand, list_letters
 from gridpact.community.billing.run_log import read_runs
 from gridpact.community.views.backups.unrecorded import (
     describe_unknown_rows,
@@ -26,9 +27,6 @@ if TYPE_CHECKING:
     from gridpact.community.findings import Finding
     from gridpact.community.views.snapshot import Snapshot
 
-RECENT = 3
-"""Number of recent periods that are checked for undelivered documents."""
-
 
 def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     """List the open questions, the periods to bill and the documents to deliver."""
@@ -37,8 +35,7 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     stops = check_periods(snapshot, pending, now.date())
     tasks = [_build_task(Period(*period), stops.get(period.name)) for period in pending]
     if not any(period.state is State.INTERRUPTED for period in periods):
-        for period in [period for period in periods if period.documents][:RECENT]:
-            tasks += _list_deliveries(snapshot, Period(*period))
+        tasks += _list_deliveries(snapshot, [Period(*item) for item in periods if item.documents])
     return [*_check_records(snapshot), *questions.list_tasks(snapshot, now), *tasks]
 
 
@@ -74,20 +71,35 @@ def _build_task(period: Period, stops: Sequence[Finding] | None) -> Task:
     return Task(title, detail, Message("Show details"), f"{PATH}#periods", "clock")
 
 
-def _list_deliveries(snapshot: Snapshot, period: Period) -> Iterator[Task]:
-    letters = letters_of(snapshot.office, period.name)
-    printed = sum(len(letter.documents) for letter in by_hand(snapshot.office, letters))
-    detail = Message("Billing period: {period}", period=period.title)
-    path = period.run_path if period.name in read_runs(snapshot.office.folder) else period.path
-    if mailed := sum(len(letter.documents) for letter in letters) - printed:
+def _list_deliveries(snapshot: Snapshot, periods: Sequence[Period]) -> Iterator[Task]:
+    """Ask for the undelivered documents of all periods, and lead to the oldest of them."""
+    office = snapshot.office
+    mailed: Counter[str] = Counter()
+    printed: Counter[str] = Counter()
+    for period in periods:
+        letters = list_letters(office, period.name, period.bills)
+        printed[period.name] = sum(len(letter.documents) for letter in by_hand(office, letters))
+        mailed[period.name] = sum(len(item.documents) for item in letters) - printed[period.name]
+
+    def build_task(counts: Counter[str], title: Message, action: Message, icon: str) -> Task:
+        oldest, *others = (period for period in reversed(periods) if counts[period.name])
+        detail = Message("Billing period: {period}", period=oldest.title)
+        if others:
+            detail = Message(
+                "{count} billing periods, beginning with {period}",
+                count=1 + len(others),
+                period=oldest.title,
+            )
+        path = oldest.run_path if oldest.name in read_runs(office.folder) else oldest.path
+        return Task(title, detail, action, path, icon, "ok")
+
+    if count := mailed.total():
         title = Message(
-            "{count} document is not sent yet", "{count} documents are not sent yet", count=mailed
+            "{count} document is not sent yet", "{count} documents are not sent yet", count=count
         )
-        yield Task(title, detail, Message("Send invoices"), path, "mail", "ok")
-    if printed:
+        yield build_task(mailed, title, Message("Send invoices"), "mail")
+    if count := printed.total():
         title = Message(
-            "{count} document is to be printed",
-            "{count} documents are to be printed",
-            count=printed,
+            "{count} document is to be printed", "{count} documents are to be printed", count=count
         )
-        yield Task(title, detail, Message("Print invoices"), path, "invoice", "ok")
+        yield build_task(printed, title, Message("Print invoices"), "invoice")

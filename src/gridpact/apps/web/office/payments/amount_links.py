@@ -26,6 +26,8 @@ _CHIPS: dict[State, tuple[Message, str]] = {
 
 def get_chip(amount: OpenAmount) -> tuple[Message, str]:
     """Return the label and the tone of an amount's state."""
+    if amount.state == "to_pay" and amount.lacks_iban:
+        return Message("IBAN missing"), "wait"
     return _CHIPS[amount.state]
 
 
@@ -50,6 +52,8 @@ def choose_next_step(amount: OpenAmount) -> tuple[Message, str]:
         return Message("Create bank file"), f"{PATH}/files"
     if amount.state in ("held", "carried"):
         return Message("Review"), locate_amount(amount)
+    if amount.state == "to_pay" and amount.lacks_iban:
+        return Message("Enter the IBAN"), f"/office/members/{amount.member}/edit"
     if amount.is_remainder:
         return Message("Write off"), locate_amount(amount)
     if amount.state == "overpaid":

@@ -100,13 +100,8 @@ def write_off_item(request: WebRequest, reference: FromPath[str]) -> Response[An
 def confirm_refund(request: WebRequest, reference: FromPath[str]) -> Response[Any]:
     """Release an overpayment for the next payout."""
     seen = get_form(request).values.get("preview", "")
-    (item,) = perform(request, ConfirmRefunds([reference]), seen).result
-    message = Message(
-        "The next payout refunds {amount} to {member}.",
-        amount=get_finances(request).as_money(-item.open_cents),
-        member=item.member.name,
-    )
-    return redirect(request, PATH, message)
+    outcome = perform(request, ConfirmRefunds([reference]), seen)
+    return redirect(request, PATH, outcome.summary)
 
 
 def _list_texts(amount: OpenAmount) -> tuple[str, ...]:

@@ -35,7 +35,11 @@ from gridpact.community.payments.unexecuted import count_unexecuted
 from gridpact.community.views.backups.office_copy import list_held_back, require_copied
 from gridpact.community.views.billing.checks import check_batches
 from gridpact.community.views.billing.monthly_run import check_bank_records, is_backup
-from gridpact.community.views.payments.bank_files import FILE_RESTORED, check_files
+from gridpact.community.views.payments.bank_files import (
+    FILE_RESTORED,
+    check_files,
+    list_undownloaded,
+)
 from gridpact.community.views.payments.finances import Finances
 from gridpact.core.text.translation import Message
 
@@ -64,6 +68,8 @@ class BankFile(NamedTuple):
     """Whether it exists and may be downloaded, which an unconfirmed restore rules out."""
     is_held: bool
     """Whether it waits for the copy, and so is not available either."""
+    awaits_download: bool
+    """Whether the records show that nobody has fetched it."""
 
     @property
     def is_outdated(self) -> bool:
@@ -201,7 +207,7 @@ def list_files(finances: Finances) -> list[BankFile]:
     unbooked = {(a.due.item.reference, a.due.sent, a.due.file) for a in finances.open_amounts}
     findings, unexecuted = check_files(finances.office), count_unexecuted(finances.office)
     available = () if is_backup(finances.office.folder) else stored - held
-    files = []
+    undownloaded, files = list_undownloaded(finances.office), []
     for name in sorted(stored | {batch.file for batch in batches if batch.file}, reverse=True):
         own = find_batches(name, batches)
         count = sum(
@@ -210,5 +216,5 @@ def list_files(finances: Finances) -> list[BankFile]:
             for item in batch.items
         )
         state = unexecuted[name], findings.get(name, []), name in available, name in held
-        files.append(BankFile(name, own, name in stored, count, *state))
+        files.append(BankFile(name, own, name in stored, count, *state, name in undownloaded))
     return files

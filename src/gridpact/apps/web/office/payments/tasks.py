@@ -10,7 +10,11 @@ from gridpact.apps.web.office.tasks import Task
 from gridpact.community.actions.payments.reminders import describe_extent
 from gridpact.community.billing.run_log import Run, read_runs
 from gridpact.community.payments.debit_history import UNKNOWN_REASON
-from gridpact.community.views.payments.bank_files import check_files, list_missed_payments
+from gridpact.community.views.payments.bank_files import (
+    check_files,
+    list_missed_payments,
+    list_undownloaded,
+)
 from gridpact.community.views.payments.finances import Finances, read_finances
 from gridpact.core.text.translation import Message, join_messages
 
@@ -41,7 +45,7 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         *_list_doubtful_files(finances, doubtful),
         *(() if is_asked else _list_uncovered(finances)),
         *_list_amount_tasks(finances),
-        *(_list_downloads(finances, runs, last, doubtful) if run_path else ()),
+        *_list_downloads(finances, doubtful, runs.get(last)),
         *_list_bank_tasks(finances, run_path),
         *unbooked,
     ]
@@ -62,24 +66,24 @@ def _list_doubtful_files(finances: Finances, files: Mapping[str, list[Finding]])
 
 
 def _list_downloads(
-    finances: Finances, runs: Mapping[str, Run], last: str, doubtful: Collection[str]
+    finances: Finances, doubtful: Collection[str], run: Run | None
 ) -> Iterator[Task]:
-    """Remind of the files since the last run that nobody has fetched, until they are due."""
-    fetched = {name for run in runs.values() for name in run.downloaded}.union(doubtful)
-    days = {
-        (due.file, due.sent)
-        for due in (amount.due for amount in finances.open_amounts)
-        if due.sent and due.sent >= finances.today and due.file not in fetched
-        if not runs[last].is_after(due.file)
-    }
-    if days:
+    """Remind of the files that nobody has fetched. A doubtful one has a task of its own."""
+    names = list_undownloaded(finances.office).difference(doubtful)
+    dues = (amount.due for amount in finances.open_amounts)
+    if days := [due.sent for due in dues if due.sent and due.file in names]:
         title = Message(
             "{count} bank file is not downloaded yet",
             "{count} bank files are not downloaded yet",
-            count=len({file for file, _ in days}),
+            count=len(names),
         )
-        detail = Message("Due at the bank on {day}", day=min(day for _, day in days))
-        yield Task(title, detail, Message("Open the monthly run"), locate_run(last), "bank", "ok")
+        detail = Message("Due at the bank on {day}", day=min(days))
+        # Only the page of all files is sure to have those of earlier runs.
+        if run and not any(map(run.is_after, names)):
+            path = locate_run(run.period)
+            yield Task(title, detail, Message("Open the monthly run"), path, "bank", "ok")
+        else:
+            yield Task(title, detail, Message("Download"), f"{PATH}/files", "bank", "ok")
 
 
 def _list_uncovered(finances: Finances) -> Iterator[Task]:
@@ -135,6 +139,21 @@ def _list_amount_tasks(finances: Finances) -> Iterator[Task]:
             Message("Review refunds"),
             f"{PATH}?filter=payouts",
             "exchange",
+        )
+    if stuck := [amount for amount in amounts if amount.state == "to_pay" and amount.lacks_iban]:
+        yield Task(
+            Message(
+                "{count} payout waits for an IBAN",
+                "{count} payouts wait for an IBAN",
+                count=len(stuck),
+            ),
+            Message(
+                "Ask for the bank account, or pay {amount} in cash.",
+                amount=finances.as_money(-sum(amount.due.cents for amount in stuck)),
+            ),
+            Message("Review"),
+            f"{PATH}?filter=payouts" if stuck[1:] else locate_amount(stuck[0]),
+            "bank",
         )
 
 

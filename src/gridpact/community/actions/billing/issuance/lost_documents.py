@@ -67,6 +67,7 @@ class Sources:
         ]
         forms += [form.drop_figures() for form in forms]
         forms += [replace(form, blinding=UNSET) for form in forms if form.blinding]
+        forms += [replace(form, held_days=UNSET) for form in forms if form.held_days]
         # The lost statements may have settled the arrears, and version 0.3 had no second layout.
         amounts = {draft.earlier_cents, UNSET}
         for pdf in self.pdfs:

@@ -272,7 +272,7 @@ def plan_update(
             )
         ],
         remarks=[*remarks, *describe_waiting_days(waiting), *dict.fromkeys(unapplied)],
-        changes=list(corrections(office, people, tasks)),
+        changes=list(corrections(office, people, tasks, ended)),
         tasks=tasks,
         buses=buses,
         instructions=instructions,
