@@ -28,8 +28,9 @@ def compute_price_scale(tariff: Tariff, version: int) -> Fraction:
     if version == 1:
         return Fraction(1)
     series = {series.price: series.prices_micro_per_kwh for series in tariff.series}
+    slots = _WEEK if tariff.windows else _WEEK[:1]
     retail = series.get("retail") or [
-        slot_prices(tariff, "UTC", slot).retail_micro_per_kwh for slot in _WEEK
+        slot_prices(tariff, "UTC", slot).retail_micro_per_kwh for slot in slots
     ]
     # Energy may be free for most of the time.
     level = median_high([abs(price) for price in retail if price] or [_find_highest(tariff)])
