@@ -33,7 +33,8 @@ def note_carbon(
     footprint = compute_footprint(office.view, member, energies, read_grid_factor(office))
     if footprint and has_estimates:
         footprint = footprint._replace(is_estimated=True, is_market_based_estimated=True)
-    carbon = _state_footprint(footprint) if footprint else None
+    # A document states the carbon of its whole period, or none.
+    carbon = _state_footprint(footprint) if footprint and not footprint.unknown_days else None
     uses = [office.value(use_key(member, str(day.day)), DailyUse) for day in days]
     if not any(uses):
         return carbon

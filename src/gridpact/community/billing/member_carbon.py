@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class Footprint(NamedTuple):
-    """The CO2 of a member's consumption on all days of a period."""
+    """The CO2 of a member's consumption on the days of a period on which it is known."""
 
     mass_ug: int
     """The traced carbon, plus an estimate for the energy that is not traced."""
@@ -36,6 +36,8 @@ class Footprint(NamedTuple):
     is_market_based_estimated: bool
     is_grid_only: bool
     """Whether `mass_ug` omits the neighbours' energy, because nobody had to state its origin."""
+    unknown_days: list[date]
+    """The days that are left out, because they lack a factor or may have energy from a fuel."""
 
 
 def compute_footprint(
@@ -44,7 +46,7 @@ def compute_footprint(
     days: Iterable[tuple[date, int, int]],
     factor: GridFactor | None,
 ) -> Footprint | None:
-    """Return a member's carbon; None without consumption, or if any day's carbon is unknown.
+    """Return a member's carbon; None without consumption whose carbon is known.
 
     Args:
         days: each day with the member's Wh from neighbours and from the grid.
@@ -57,30 +59,31 @@ def compute_footprint(
     is_estimated = is_market_based_estimated = has_certificates = False
     has_market_days = False
     traced_days = []
+    unknown_days = []
     for day, bought_wh, grid_wh in days:
         name = day.isoformat()
         statement = read_corrected_carbon(view, member, name) if has_carbon else None
-        has_market_days |= has_carbon and name >= first_market_day
         traced_ug = estimated_ug = 0
         untraced_wh = import_wh = bought_wh + grid_wh
+        if statement is not None:
+            untraced_wh -= statement.load_wh + statement.charged_wh
+        if untraced_wh > 0:
+            day_ug = _estimate_ug(view, name, bought_wh, grid_wh, factor(day) if factor else None)
+            # Only tracing tells how much of the neighbours' energy came from a fuel.
+            if day_ug is None or (bought_wh and any(get_fuel(view, p, name) for p in plants)):
+                unknown_days.append(day)
+                continue
+            estimated_ug = floor_divide(day_ug * untraced_wh, import_wh)
+            is_estimated = True
+        has_market_days |= has_carbon and name >= first_market_day
         consumed_wh += import_wh
         if statement is not None:
             traced_days.append(name)
             traced_ug = statement.load_ug
             consumed_wh += statement.load_wh  # A simulation also traces a home's own solar power.
-            untraced_wh -= statement.load_wh + statement.charged_wh
             # The power flow is not solved again for corrected readings.
             if view.genesis.network and view.value(corrected_carbon_key(member, name)):
                 is_estimated = True
-        if untraced_wh > 0:
-            # Only tracing tells how much of the neighbours' energy came from a fuel.
-            if bought_wh and any(get_fuel(view, plant, name) for plant in plants):
-                return None
-            grid_mg_per_kwh = factor(day) if factor else None
-            if (day_ug := _estimate_ug(view, name, bought_wh, grid_wh, grid_mg_per_kwh)) is None:
-                return None
-            estimated_ug = floor_divide(day_ug * untraced_wh, import_wh)
-            is_estimated = True
         mass_ug += traced_ug + estimated_ug
 
         use = view.get(use_key(member, name), DailyUse) if has_carbon else None
@@ -102,6 +105,7 @@ def compute_footprint(
         market_based_ug if has_instruments else None,
         is_market_based_estimated,
         is_grid_only=not (has_market_days or traced_days or has_instruments),
+        unknown_days=unknown_days,
     )
 
 

@@ -1,4 +1,4 @@
-"""A member's saving or loss on all days of a period, whether they are invoiced or not."""
+"""A member's cost and saving on all days of a period, whether they are invoiced or not."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class PeriodSaving(NamedTuple):
-    """The figure that pages show, with the parts that they name beside it."""
+    """The saving that pages show, with the parts that they name beside it."""
 
     cents: int
     """The saving after damages, fines and the invoiced fees; negative for a loss."""
@@ -36,17 +36,48 @@ class PeriodSaving(NamedTuple):
     """Whether the days differ from the period's documents, on which the saving rests."""
 
 
+class PeriodCost(NamedTuple):
+    """The amount that a period costs a member, or earns it."""
+
+    cents: int
+    """Positive if the member pays."""
+    basis: Message | None
+    """The words that say whether fees and VAT count; None in a simulation, which has none."""
+
+
+def sum_office_cost(
+    snapshot: Snapshot, member: str, first: date, last: date, days: Mapping[date, Totals]
+) -> PeriodCost:
+    """Add the totals of a member's documents within a range to the amounts of its other days."""
+    invoiced = snapshot.money.sum_saving(member, first, last)
+    others = _select_uninvoiced(days, invoiced)
+    basis = Message("without fees and VAT")
+    if invoiced.periods:
+        basis = Message("partly without fees and VAT") if others else Message("as invoiced")
+    return PeriodCost(snapshot.money.sum_cost(member, first, last, others), basis)
+
+
+def sum_ledger_cost(totals: Totals, *, is_simulated: bool) -> PeriodCost:
+    """Return the cost by the ledger alone."""
+    basis = None if is_simulated else Message("without fees and VAT")
+    return PeriodCost(round_cents(-totals.balance_nano), basis)
+
+
+def _select_uninvoiced(days: Mapping[date, Totals], invoiced: Saving) -> dict[date, Totals]:
+    return {
+        day: totals
+        for day, totals in days.items()
+        if not any(start <= day <= end for start, end in invoiced.periods)
+    }
+
+
 def sum_office_saving(
     snapshot: Snapshot, member: str, first: date, last: date, days: Mapping[date, Totals]
 ) -> PeriodSaving:
     """Add the saving on a member's documents within a range to that of its other days."""
     money = snapshot.money
     invoiced = money.sum_saving(member, first, last)
-    others = {
-        day: totals
-        for day, totals in days.items()
-        if not any(start <= day <= end for start, end in invoiced.periods)
-    }
+    others = _select_uninvoiced(days, invoiced)
     estimate = money.estimate_saving(member, others)
     # A document's saving is after its penalties, whereas an estimate covers only the energy.
     penalty_cents = round_cents(add_totals(others.values()).penalty_nano)

@@ -8,7 +8,14 @@ from datetime import UTC, date, datetime, timedelta
 from typing import NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot
-from gridpact.apps.web.data.period_saving import PeriodSaving, sum_ledger_saving, sum_office_saving
+from gridpact.apps.web.data.period_saving import (
+    PeriodCost,
+    PeriodSaving,
+    sum_ledger_cost,
+    sum_ledger_saving,
+    sum_office_cost,
+    sum_office_saving,
+)
 from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.member.energy_chart import draw_day, draw_days, sum_slots
 from gridpact.apps.web.member.periods import Length, Period
@@ -72,12 +79,16 @@ class PeriodView(NamedTuple):
     """The source of the grid's intensity in the traced carbon."""
     grid_mg_per_kwh: int | None
     """The office's factor for carbon that is not traced; None unless all days have the same one."""
+    traces_carbon: bool
     saving: PeriodSaving | None
     """None if the saving is known only on the office's server."""
     price_micro_per_kwh: int | None
     """The mean price of energy from neighbours, with VAT and the network fee."""
     sale_price_micro_per_kwh: int | None
     """The mean price that the member received from neighbours, without VAT."""
+    cost: PeriodCost
+    days: list[date]
+    """The days that the figures cover, in order."""
 
 
 class _Prices(NamedTuple):
@@ -161,6 +172,8 @@ class EnergyReader:
             *self._read_carbon(days),
             saving,
             *self._compute_prices(totals, max(days, default=period.day), saving),
+            self._read_cost(period, days),
+            sorted(days),
         )
 
     def _compute_prices(self, totals: Totals, day: date, saving: PeriodSaving | None) -> _Prices:
@@ -197,9 +210,16 @@ class EnergyReader:
         snapshot = self._context.community.read()  # It hides documents that wait for the copy.
         return sum_office_saving(snapshot, self._member, period.first, period.last, days)
 
+    def _read_cost(self, period: Period, days: dict[date, Totals]) -> PeriodCost:
+        folder = self._context.folder
+        if folder.community is None:
+            return sum_ledger_cost(add_totals(days.values()), is_simulated=not folder.lacks_office)
+        snapshot = self._context.community.read()
+        return sum_office_cost(snapshot, self._member, period.first, period.last, days)
+
     def _read_carbon(
         self, days: dict[date, Totals]
-    ) -> tuple[Footprint | None, GridSources, int | None]:
+    ) -> tuple[Footprint | None, GridSources, int | None, bool]:
         community = self._context.folder.community
         factor = read_grid_factor(community.read().office) if community else None
         energies = [(day, own.bought_wh, own.grid_import_wh) for day, own in days.items()]
@@ -208,8 +228,9 @@ class EnergyReader:
         with self._read_ledger() as view:
             footprint = compute_footprint(view, self._member, energies, factor)
             traced = footprint.traced_days if footprint else []
-            market = view.genesis.markets[0].market
-            return footprint, read_grid_sources(view, market, self._member, traced), common
+            market = view.genesis.markets[0]
+            sources = read_grid_sources(view, market.market, self._member, traced)
+            return footprint, sources, common, market.carbon is not None
 
     def _read_ledger(self) -> AbstractContextManager[LedgerView]:
         folder = self._context.folder

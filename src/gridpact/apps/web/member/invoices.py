@@ -51,7 +51,7 @@ from gridpact.community.views.governance.anchoring import (
 )
 from gridpact.community.views.members.meters import list_meters
 from gridpact.community.views.snapshot import Snapshot
-from gridpact.community.views.summary.documents import explain_saving, round_cents
+from gridpact.community.views.summary.documents import explain_saving
 from gridpact.community.views.trading.standing import has_standings, list_periods
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message, join_messages
@@ -106,9 +106,6 @@ def list_invoices(request: WebRequest) -> Response[str]:
     rows, snapshot = list_rows(context), context.community.read()
     person = require_person(context)
     shares, dues = read_shares(context.folder.path).get(person.id), snapshot.list_dues(person.id)
-    history = context.folder.history
-    accrual = snapshot.money.sum_accrual(history.list_days, context.member)
-    accrued = accrual and history.sum_member(context.member, accrual.first_day, accrual.last_day)
     return render(
         request,
         "member/invoices.html",
@@ -121,8 +118,7 @@ def list_invoices(request: WebRequest) -> Response[str]:
         summary=snapshot.money.summarize(context.member),
         sums=sum_open_amounts(snapshot, context.member),
         penalty_cents=sum_invoiced_penalties(snapshot, context.member),
-        accrual=accrual,
-        accrued_penalty_cents=round_cents(accrued.penalty_nano) if accrued else 0,
+        accrual=snapshot.money.sum_accrual(context.folder.history.list_days, context.member),
         booked_until=snapshot.booked_until,
     )
 

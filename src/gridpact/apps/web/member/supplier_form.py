@@ -2,28 +2,28 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
-from datetime import date
-from typing import TYPE_CHECKING, Any
+from datetime import date, timedelta
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.apps.web.framework.actions import perform
 from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.actions.members.supplier_prices import (
-    SetSupplierPrices,
-    find_first_day,
-    parse_windows,
+from gridpact.apps.web.member.window_fields import (
+    fill_windows,
+    list_options,
+    list_rows,
+    read_windows,
 )
+from gridpact.community.actions.members.supplier_prices import SetSupplierPrices, find_first_day
 from gridpact.community.database.supplier_prices import (
     PRICE_KEYS,
     SupplierPrices,
     read_supplier_history,
 )
-from gridpact.community.tariffs.own_windows import format_own_windows
 from gridpact.community.tariffs.prices import cents_text
-from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
+from gridpact.community.trading.own_prices import find_binding_day, is_entry_lost
 from gridpact.community.views.contracts.savings import add_vat
 from gridpact.community.views.trading.default_quotes import DefaultQuotes
 from gridpact.core.errors import InputError
@@ -35,24 +35,62 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
 
 
-def build_supplier_form(context: RequestContext, person: Person) -> Form:
-    """Return the form with a member's newest prices; windows have fields of their own."""
+class PriceRow(NamedTuple):
+    """A stored price with its days."""
+
+    first_day: date
+    last_day: date | None
+    """None for the latest price."""
+    prices: SupplierPrices
+    is_removable: bool
+    """False if it holds only on days that have opened for orders."""
+
+
+def describe_supplier_form(context: RequestContext, person: Person) -> dict[str, Any]:
+    """Return the template's values for the form and for the list of all stored prices."""
+    default_day = find_first_day(context.community.read().office, person, None, context.today)
+    return {
+        "supplier_form": _build_form(context, person),
+        "price_rows": {key: _list_prices(context, person, key) for key in PRICE_KEYS},
+        "default_day": default_day if default_day > date.min else None,
+        "window_rows": {key: list_rows(key) for key in PRICE_KEYS},
+        "window_options": list_options(context.translator),
+    }
+
+
+def _find_earliest_day(context: RequestContext, person: Person) -> date:
+    """Return the first day whose prices can still change; `date.min` if all can."""
+    return find_first_day(context.community.read().office, person, date.min, context.today)
+
+
+def _list_prices(context: RequestContext, person: Person, key: str) -> list[PriceRow]:
+    steps = read_supplier_history(context.folder.path)[person.id].list_steps(key)
+    earliest = _find_earliest_day(context, person)
+    rows: list[PriceRow] = []
+    for day, prices in steps.items():
+        last_day = next((other - timedelta(days=1) for other in steps if other > day), None)
+        is_own = prices.has_price(is_sale=key == "feed_in")
+        is_removable = day >= earliest or (is_own and (last_day or date.max) >= earliest)
+        if is_own or rows:  # The community's price before the first own one needs no row.
+            rows.append(PriceRow(day, last_day, prices, is_removable))
+    return rows
+
+
+def _build_form(context: RequestContext, person: Person) -> Form:
+    """Return the form with the prices in force: today's, or in a market the next day's."""
     office = context.community.read().office
-    entries = read_supplier_history(office.folder)[person.id].entries
-    first_day, stored = entries[-1] if entries else (date.min, SupplierPrices())
-    form = Form()
+    day = find_first_day(office, person, None, context.today)
+    stored = read_supplier_history(office.folder)[person.id].on(
+        day if day > date.min else context.today
+    )
+    form, symbol = Form(), context.translator.decimal_symbol
     for name, price, windows in (
         ("retail", stored.retail_micro_per_kwh, stored.retail_windows),
         ("feed_in", stored.feed_in_micro_per_kwh, stored.feed_in_windows),
     ):
-        form.values[name] = "" if price is None else cents_text(price)
-        form.values[f"{name}_windows"] = format_own_windows(windows)
-    symbol = context.translator.decimal_symbol
-    values = {name: text.replace(".", symbol) for name, text in form.values.items()}
-    # With its day, saving the newest prices again leaves the earlier ones as they are.
-    if first_day > find_first_day(office, person, date.min, context.today):
-        values["first_day"] = first_day.isoformat()
-    return Form(values)
+        form.values[name] = "" if price is None else cents_text(price).replace(".", symbol)
+        fill_windows(form, name, windows, symbol)
+    return form
 
 
 def list_common_prices(context: RequestContext, day: date) -> dict[str, list[int]]:
@@ -69,88 +107,98 @@ def list_common_prices(context: RequestContext, day: date) -> dict[str, list[int
     }
 
 
-def save_supplier_form(request: WebRequest, person: Person, form: Form) -> Message | None:
-    """Store the submitted prices and return the confirmation; None if the form has errors."""
+def submit_supplier_form(request: WebRequest, person: Person, back: str) -> Response[Any] | None:
+    """Save or remove prices and return to `back`, or ask first; None if the form has errors."""
+    context, form = get_context(request), get_form(request)
     try:
-        action = _read_action(get_context(request), person, form)
-        return perform(request, action).summary if action else None
+        action = _read_action(context, person, form)
+        if not form.is_valid:
+            return None
+        if action is None:
+            return redirect(request, back, Message("Nothing was changed."))
+        if action.plan(context.community.read().office, context.today).questions and (
+            question := ask_about_warnings(request, action, request.url.path)
+        ):
+            return question
+        summary = perform(request, action).summary
     except InputError as error:
-        fields = {name: name for name in PRICE_KEYS}
-        for name in PRICE_KEYS:
-            windows = f"{name}_windows"
-            fields[windows] = windows if form.values.get(windows, "").strip() else name
-        form.add_problems(error, fields)
-    if form.problems and get_context(request).member:  # They may name files on the server.
-        form.problems = [Message("This cannot be saved now. Try again later.")]
-    return None
+        if "remove" in form.values:  # The page must not come back with empty prices.
+            shown = _build_form(context, person)
+            form.values, form.selections = shown.values, shown.selections
+        names = (*PRICE_KEYS, *(f"{key}_windows" for key in PRICE_KEYS), "first_day")
+        form.add_problems(error, {name: name for name in names})
+        if form.problems and context.member:  # They may name files on the server.
+            form.problems = [Message("This cannot be saved now. Try again later.")]
+        return None
+    # A toast is easy to miss, so the form stays open with its warning.
+    has_warning = DefaultQuotes(context.community.read().office).check(person)
+    return redirect(request, f"{request.url.path}#supplier" if has_warning else back, summary)
 
 
 def _read_action(context: RequestContext, person: Person, form: Form) -> SetSupplierPrices | None:
-    """Return the action for the changed prices; None if the form has errors."""
+    """Return the action that a form asks for; None if it has errors or changes nothing."""
+    if "remove" in form.values:
+        return _read_removal(context, person, form)
     texts = {name: _read_price_text(form, name) for name in PRICE_KEYS}
-    shown = build_supplier_form(context, person)
+    first_day = form.read_date("first_day")
+    if first_day and first_day < (earliest := _find_earliest_day(context, person)):
+        text = Message(
+            "Days that have opened for orders keep their prices. Enter {day} or a later day.",
+            day=earliest,
+        )
+        form.reject("first_day", text)
+    shown = _build_form(context, person)
     # The form comes filled in, so a field that is left alone must not rewrite its price's history.
     changed = {name: text for name, text in texts.items() if text != _read_price_text(shown, name)}
-    retail, feed_in = map((changed or texts).get, PRICE_KEYS)
-    first_day = form.read_date("first_day")
-    if not form.is_valid:
+    if not changed and first_day:
+        changed = {name: text for name, text in texts.items() if text}
+    elif not changed and is_entry_lost(context.community.read().office, person):
+        changed = texts
+    if not (changed and form.is_valid):
         return None
-    return SetSupplierPrices.from_texts(person.id, retail, feed_in, first_day)
+    return SetSupplierPrices.from_texts(
+        person.id, changed.get("retail"), changed.get("feed_in"), first_day
+    )
 
 
-def _ask_first(request: WebRequest, person: Person, form: Form) -> Response[str] | None:
-    """Return the page with the action's question, if it has one that is not answered."""
-    context = get_context(request)
-    with suppress(InputError):  # Saving shows it beside its field.
-        action = _read_action(context, person, form)
-        if action and action.plan(context.community.read().office, context.today).questions:
-            return ask_about_warnings(request, action, request.url.path)
+def _read_removal(context: RequestContext, person: Person, form: Form) -> SetSupplierPrices | None:
+    """Return the action that removes a row of the list; None if that row is gone."""
+    key, _, day = form.values["remove"].partition(" ")
+    earliest = _find_earliest_day(context, person)
+    for row in _list_prices(context, person, key) if key in PRICE_KEYS else ():
+        if row.is_removable and row.first_day.isoformat() == day:
+            if row.first_day < earliest:  # It has applied to trades, so it can only end.
+                return SetSupplierPrices(person.id, first_day=earliest, reset=(key,))
+            return SetSupplierPrices(person.id, first_day=row.first_day, deleted=(key,))
     return None
 
 
 def _read_price_text(form: Form, name: str) -> str:
     """Return a price with its windows, in the notation of the action."""
-    if ":" not in form.values.get(name, ""):  # Windows may also follow in the price's own field.
-        form.read_decimal(name, 4)
-    field = f"{name}_windows"
-    windows = form.read_text(field, max_length=1000)
-    try:
-        parse_windows(windows, name)
-    except InputError as error:
-        form.add_problems(error, {field: field})
-    return "; ".join(filter(None, (form.read_text(name), windows)))
+    price = form.read_decimal(name, 4)
+    windows = read_windows(form, name)
+    return "; ".join(windows if price is None else (str(price), *windows))
 
 
 def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Response[Any]:
     """Show the stored prices, or save the submitted ones and return to `back`."""
     context, form = get_context(request), get_form(request)
-    if request.method != "POST":
-        form = build_supplier_form(context, person)
-    elif question := _ask_first(request, person, form):
-        return question
-    elif confirmation := save_supplier_form(request, person, form):
-        # A toast is easy to miss, so the form stays open with its warning.
-        has_warning = DefaultQuotes(context.community.read().office).check(person)
-        return redirect(request, request.url.path if has_warning else back, confirmation)
+    # After a removal, the list shows what is left.
+    target = request.url.path if "remove" in form.values else back
+    if request.method == "POST" and (response := submit_supplier_form(request, person, target)):
+        return response
     office = context.community.read().office
-    entries = read_supplier_history(office.folder)[person.id].entries
-    binding_day = find_binding_day(office, person)
-    if binding_day and entries:  # The form shows the newest prices.
-        binding_day = max(binding_day, entries[-1][0])
+    values = describe_supplier_form(context, person)
+    if not form.is_valid:
+        values["supplier_form"] = form
     return render(
         request,
         "member/supplier.html",
         status=200 if form.is_valid else 422,
-        form=form,
         person=person,
-        action=request.url.path,
         back=back,
         findings=DefaultQuotes(office).check(person),
-        binding_day=binding_day,
-        keeps_past=find_first_day(office, person, None, context.today) > date.min,
-        entries=[
-            (day if day > date.min else None, format_supplier_prices(prices))
-            for day, prices in reversed(entries)
-        ],
+        binding_day=find_binding_day(office, person),
         common=list_common_prices(context, context.today),
+        **values,
     )

@@ -69,6 +69,8 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
     """
     reset: tuple[str, ...] = ()
     """The prices, `retail` or `feed_in`, that become the community's unless they are given."""
+    deleted: tuple[str, ...] = PRICE_KEYS
+    """The prices that deleting the entry of `first_day` removes."""
     name = "supplier-prices"
     title = Message("Supplier's prices")
 
@@ -101,7 +103,9 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         prices = history.on(first_day)
         findings = DefaultQuotes(office).check(person, prices)
         keys = self._list_keys() or PRICE_KEYS
-        if first_day == date.min and any(_is_dated(stored.list_steps(key)) for key in keys):
+        is_deletion = self.first_day and not self._list_keys()
+        has_dates = any(_is_dated(stored.list_steps(key)) for key in keys)
+        if first_day == date.min and has_dates and not is_deletion:
             text = Message(
                 "These prices have no first day, so they replace the stored prices of all days. "
                 "Give a first day to keep the earlier ones."
@@ -126,7 +130,7 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         later = sorted(day for day in steps if day > first_day)
         if find_binding_terms(office.view) is None:
             if self.first_day and not keys:
-                return ActionOutcome(None, Message("The entry of {day} is deleted.", day=first_day))
+                return ActionOutcome(None, _describe_deletion(first_day))
             return ActionOutcome(None, _describe_comparison(first_day, later))
         if not person.sealed_key:
             text = Message(
@@ -144,6 +148,8 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
             return _describe_unsigned(error.problems)
         # A day may have opened meanwhile.
         day = max(find_binding_day(office, person) or day, first_day)
+        if self.first_day and not keys:
+            return ActionOutcome(day, _describe_deletion(first_day))
         if later and later[0] > day:
             last = later[0] - timedelta(days=1)
             text = Message("The prices hold for trades from {day} to {last}.", day=day, last=last)
@@ -151,14 +157,14 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         return ActionOutcome(day, Message("The prices hold for all trades from {day} on.", day=day))
 
     def _parse_prices(self) -> SupplierPrices:
-        if unknown := [key for key in self.reset if key not in PRICE_KEYS]:
+        if unknown := [key for key in (*self.reset, *self.deleted) if key not in PRICE_KEYS]:
             text = Message("{value} is no price. Name retail or feed_in.", value=shown(unknown[0]))
             raise InputError([Problem("reset", text)])
         return SupplierPrices(
             self.retail_micro_per_kwh,
             self.feed_in_micro_per_kwh,
-            parse_windows(self.retail_windows, "retail"),
-            parse_windows(self.feed_in_windows, "feed_in"),
+            _parse_windows(self.retail_windows, "retail"),
+            _parse_windows(self.feed_in_windows, "feed_in"),
         )
 
     def _list_keys(self) -> list[str]:
@@ -173,7 +179,7 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
     def _change_history(self, history: SupplierHistory, first_day: date) -> SupplierHistory:
         keys = self._list_keys()
         if not keys and self.first_day:
-            return _delete_entry(history, self.first_day, first_day)
+            return _delete_entry(history, self.first_day, first_day, self.deleted)
         if not keys and first_day == date.min:
             return SupplierHistory()
         prices = self._parse_prices()
@@ -186,7 +192,8 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
             prices = prices._replace(feed_in_micro_per_kwh=stored.feed_in_micro_per_kwh)
         for key in keys or PRICE_KEYS:
             steps = history.list_steps(key)
-            if not self.first_day:
+            # In a market, a price without a day begins on the next one and keeps later entries.
+            if not self.first_day and (first_day == date.min or not keys):
                 steps = {day: step for day, step in steps.items() if day < first_day}
             history = history.replace_steps(key, steps | {first_day: prices})
         return history
@@ -200,7 +207,9 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         return history
 
 
-def _delete_entry(history: SupplierHistory, day: date, earliest: date) -> SupplierHistory:
+def _delete_entry(
+    history: SupplierHistory, day: date, earliest: date, keys: Iterable[str]
+) -> SupplierHistory:
     """Return a history without the entry of a day, which must not be before `earliest`."""
     if day not in dict(history.entries):
         text = Message(
@@ -213,7 +222,7 @@ def _delete_entry(history: SupplierHistory, day: date, earliest: date) -> Suppli
             "These prices may have applied to trades. Enter others from {day} on.", day=earliest
         )
         raise InputError([Problem(str(day), text)])
-    for key in PRICE_KEYS:
+    for key in keys:
         steps = history.list_steps(key)
         steps.pop(day, None)
         history = history.replace_steps(key, steps)
@@ -234,6 +243,12 @@ def find_first_day(office: Office, person: Person, wanted: date | None, today: d
 
 def _is_dated(first_days: Iterable[date]) -> bool:
     return any(day > date.min for day in first_days)
+
+
+def _describe_deletion(first_day: date) -> Message:
+    if first_day == date.min:
+        return Message("The price is deleted.")
+    return Message("The entry of {day} is deleted.", day=first_day)
 
 
 def _describe_comparison(first_day: date, later: Sequence[date]) -> Message:
@@ -266,7 +281,7 @@ def _split_text(text: str, key: str) -> tuple[int | None, str]:
         raise InputError([Problem(key, message)]) from None
 
 
-def parse_windows(text: str, key: str) -> tuple[Window, ...]:
+def _parse_windows(text: str, key: str) -> tuple[Window, ...]:
     """Return the windows of the price `retail` or `feed_in`, or raise InputError."""
     where = f"{key}_windows"
     try:

@@ -15,7 +15,7 @@ from gridpact.community.views.energy.day_table import ROWS, Rows, list_slots, me
 from gridpact.community.views.energy.types import MeteredEnergy, Slot, Totals
 from gridpact.core.files import OWNER_ONLY
 
-VERSION = 12
+VERSION = 13
 """Cache format version. Increase it when the schema or a value's meaning changes."""
 FILE = "history.sqlite"
 COMMUNITY, PUBLIC = "/community", "/public"

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from gridpact.community.billing.bill_items import get_energy_wh
+from gridpact.community.billing.bill_items import classify_line, get_energy_wh
 from gridpact.community.views.energy.day_table import BOUGHT, OWN_SOLAR, SOLD
 from gridpact.community.views.energy.savings import add_slot_prices, gain_nano
 from gridpact.community.views.energy.types import MeteredEnergy, Totals, add_totals
@@ -105,12 +105,20 @@ def compute_totals(
             uncompared_days=int(not is_compared),
             transfer_nano=sum_transfers_nano(lines),
             penalty_nano=-sum(line.amount_nano for line in lines if line.kind in _PENALTIES),
+            certificates_nano=_sum_premiums_nano(lines, "certificates"),
+            allowances_nano=_sum_premiums_nano(lines, "allowances"),
         )
         if office is not None:
             with suppress(InputError, KeyError):  # Without the tax rate, no saving is claimed.
                 vat = office.vat[member]
                 totals[member] = add_slot_prices(totals[member], lines, office.settings, vat)
     return totals
+
+
+def _sum_premiums_nano(lines: Iterable[BillLine], item: str) -> int:
+    """Return the amount paid for an invoice item such as `certificates`, less that received."""
+    premiums = ((classify_line(line), line) for line in lines if line.kind == LineKind.PREMIUM)
+    return -sum(line.amount_nano for target, line in premiums if target and target[1] == item)
 
 
 def sum_community(source: DaySource, members: Iterable[Totals]) -> Totals:

@@ -55,6 +55,10 @@ class Totals(Struct, frozen=True, gc=False):
     """The part of `earned_nano` that is no sale: a bargain's transfers in slots without one."""
     penalty_nano: int = 0
     """The part of `fees_nano` that is damages, fines and lost deposits, less those received."""
+    certificates_nano: int = 0
+    """The part of `fees_nano` that is green certificates bought, less those sold."""
+    allowances_nano: int = 0
+    """The same part for carbon allowances."""
 
     @property
     def grid_import_wh(self) -> int:

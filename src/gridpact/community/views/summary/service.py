@@ -195,17 +195,21 @@ class MoneyView:
             list_days: the method of that name of the history.
         """
         first = self.periods[0][1] + timedelta(days=1) if self.periods else date.min
-        if not (days := list_days(member, first, date.max)):
-            return None
-        totals = add_totals(days.values())
-        return Accrual(
-            *(min(days), max(days)),
-            *(totals.bought_wh, round_cents(totals.paid_nano)),
-            *(totals.sold_wh, round_cents(totals.earned_nano)),
-            round_cents(totals.grid_paid_nano - totals.grid_earned_nano + totals.fees_nano),
-            is_estimated=bool(totals.estimated_days),
-            transfer_cents=round_cents(totals.transfer_nano),
+        days = list_days(member, first, date.max)
+        return _sum_days(days) if days else None
+
+    def sum_cost(self, member: str, first: date, last: date, others: Mapping[date, Totals]) -> int:
+        """Return the cents that a range costs a member; negative for earnings.
+
+        Args:
+            others: its days outside the invoiced periods, which count without fees and VAT.
+        """
+        invoiced_cents = sum(
+            -document.total_cents if is_sale else document.sign * document.total_cents
+            for document, is_sale in self._documents.get(member, ())
+            if first <= document.first_day and document.last_day <= last
         )
+        return invoiced_cents + (_sum_days(others).cents if others else 0)
 
     @cached_property
     def periods(self) -> list[tuple[date, date]]:
@@ -368,6 +372,23 @@ class MoneyView:
             amounts[owners[item.document.reference]].append((day, cents))
             amounts[parse_issuer(item.document.number)].append((day, -cents))
         return dict(amounts)
+
+
+def _sum_days(days: Mapping[date, Totals]) -> Accrual:
+    totals = add_totals(days.values())
+    named_nano = totals.penalty_nano, totals.certificates_nano, totals.allowances_nano
+    other_nano = totals.grid_paid_nano - totals.grid_earned_nano + totals.fees_nano
+    named_cents = [round_cents(nano) for nano in named_nano]
+    return Accrual(
+        *(min(days), max(days)),
+        *(totals.bought_wh, round_cents(totals.paid_nano)),
+        *(totals.sold_wh, round_cents(totals.earned_nano)),
+        # Each part is rounded by itself, so that no cent is left over for charges that never arose.
+        round_cents(other_nano - sum(named_nano)) + sum(named_cents),
+        bool(totals.estimated_days),
+        round_cents(totals.transfer_nano),
+        *named_cents,
+    )
 
 
 def _list_sides(totals: Totals) -> list[bool]:

@@ -138,7 +138,7 @@ class MoneySummary:
 
 @dataclass(frozen=True, slots=True)
 class Accrual:
-    """A member's amounts since the last invoiced period, without VAT and the community's fees."""
+    """A member's amounts on days without an invoice, without VAT and the community's fees."""
 
     first_day: date
     last_day: date
@@ -152,6 +152,18 @@ class Accrual:
     """Whether some of the readings are estimated or provisional."""
     transfer_cents: int = 0
     """The part of `sold_cents` that is a bargain's transfer, and no sale."""
+    penalty_cents: int = 0
+    """The part of `other_cents` that is damages and fines."""
+    certificates_cents: int = 0
+    """The part of `other_cents` that is green certificates bought, less those sold."""
+    allowances_cents: int = 0
+    """The same part for carbon allowances."""
+
+    @property
+    def charges_cents(self) -> int:
+        """The rest of `other_cents`: grid energy, and network and handling fees."""
+        named_cents = self.penalty_cents + self.certificates_cents + self.allowances_cents
+        return self.other_cents - named_cents
 
     @property
     def cents(self) -> int:

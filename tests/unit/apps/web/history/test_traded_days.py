@@ -72,6 +72,15 @@ def test_a_corrected_day_is_the_same_unbilled_invoiced_and_ended(folder, open_fo
             assert after[4:6] == pytest.approx(before[4:6], abs=1)
 
 
+def test_certificates_are_no_charges_among_the_amounts_without_an_invoice(folder, open_folder):
+    opened = open_folder(folder)
+    money = opened.community.read().money
+    amounts = [money.sum_accrual(opened.history.list_days, member) for member in MEMBERS]
+    assert amounts[2].certificates_cents > 0
+    assert min(own.certificates_cents for own in amounts) < 0
+    assert not any(own.charges_cents for own in amounts)
+
+
 def test_market_blocks_keep_the_office_records_and_update_the_entries(folder, open_folder):
     community = open_folder(folder).community
     before = community.read()

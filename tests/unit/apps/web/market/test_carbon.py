@@ -110,7 +110,8 @@ def test_untraced_energy_is_estimated_unless_it_may_be_from_a_fuel(folder):
     # The day's term is 400 g/kWh, and the office's setting replaces it.
     assert compute(0)[:3] == (5_800_000_000, True, ["2026-11-30"])
     assert compute(0, lambda _: 100_000).mass_ug == 5_500_000_000
-    assert compute(1) is None
+    assert compute(1) == own._replace(unknown_days=[date(2026, 12, 1)])
+    assert compute_footprint(view, "m1", [(date(2026, 12, 1), 1, 1000)], None) is None
 
 
 def test_a_day_without_a_record_counts_as_lacking_the_series():

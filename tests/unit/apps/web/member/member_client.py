@@ -40,6 +40,11 @@ def switch_member(client: TestClient, member: str) -> None:
     client.cookies["session"] = site.accounts.begin_session(account, site.now_s())
 
 
+def fill_window(start: str, end: str, price: object, row: str = "retail-0") -> dict[str, str]:
+    """Return the fields of a supplier's price for certain hours."""
+    return {f"{row}-start": start, f"{row}-end": end, f"{row}-price": str(price)}
+
+
 def read_form(page: Response, form_id: str) -> dict[str, list[str]]:
     """Return the fields that a browser would submit for a form."""
     fields: dict[str, list[str]] = {}

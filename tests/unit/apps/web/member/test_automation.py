@@ -12,7 +12,7 @@ from tests.support.community_folder import FIRST, TODAY, new_office
 from tests.support.sharing_consortium import found_sharing
 from tests.support.spare_street import TABLE, import_days, list_hours
 from tests.support.trading_community import found, run
-from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
+from tests.unit.apps.web.member.member_client import browse, fill_window, read_form, switch_member
 
 from gridpact.apps.client.outlook import GridLimit, Outlook
 from gridpact.apps.meter.home_assistant import build_discovery
@@ -155,7 +155,7 @@ def test_a_battery_keeps_its_energy_for_the_dear_hours_of_the_members_supplier(f
         for start in list_hours(FIRST, 6):
             report_battery(folder, view, "m1", 100, int(start.timestamp()))
         for hours, dear in (("17:00-20:00", (17, 18, 19)), ("04:00-07:00", (4, 5, 6))):
-            prices = {"retail": "20", "retail_windows": f"{hours} 60"}
+            prices = {"retail": "20", **fill_window(*hours.split("-"), 60)}
             assert client.post("/me/supplier", data=prices).is_success
             outlook = read_outlook(client, 100)
             night = {

@@ -42,6 +42,22 @@ def test_the_last_day_has_its_split_savings_and_carbon(client):
     assert "Your trading" not in text
 
 
+@pytest.mark.parametrize(
+    ("member", "query", "energy", "amount", "is_partial"),
+    [
+        ("m1", "month&day=2026-11-03", "720.0", "cost €28.80 as invoiced", False),
+        ("m1", "month&day=2026-12-01", "24.0", "cost €0.96 without", True),
+        ("m1", "year", "744.0", "cost €29.76 partly", True),
+        ("m2", "month&day=2026-11-03", "", "earnings €24.00 as invoiced", False),
+    ],
+)
+def test_a_period_has_its_own_energy_and_cost(folder, member, query, energy, amount, is_partial):
+    with browse(folder, member) as client:
+        page = client.get(f"/me?period={query}")
+    assert f"{energy} kWh Your {amount}" in words_of(page)
+    assert ('id="known-until"' in page.text) == is_partial
+
+
 def test_the_best_time_is_when_neighbours_have_power(client):
     text = words_of(client.get("/me"))
     assert "Best time to use power Now until 16:00" in text
@@ -67,7 +83,8 @@ def test_a_period_sums_its_days_and_links_to_its_neighbours(
     client, query, heading, saved, earlier, later
 ):
     page = client.get(f"/me?{query}")
-    assert f"{heading} You saved {saved}" in words_of(page)
+    assert heading in words_of(page)
+    assert f"You saved {saved}" in words_of(page)
     assert re.search(r'"/me\?period=year&amp;day=2026-\d\d-\d\d#period"', page.text)
     for label, target in (("Earlier", earlier), ("Later", later)):
         link = f'{target}#period" aria-label="{label}"'

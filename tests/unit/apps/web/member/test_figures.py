@@ -151,6 +151,18 @@ def test_january_shows_the_saving_of_last_year(tmp_path):
         assert "2026 €1.01 before fees" in words_of(client.get("/office/members/m1"))
 
 
+def test_the_office_opens_a_member_on_the_last_year_with_energy(tmp_path):
+    table = f"Name;Zählpunkt;Richtung;von\nAda;{ADA};Verbrauch;31.12.2025\n"
+    office = new_office(tmp_path, f"{table}Sun;{SUN};Erzeugung;31.12.2025\n")
+    take(office, day_file(tmp_path, date(2025, 12, 31)))
+    invoice, _ = close_period(office, "2025-12")
+    assert invoice.issued.year > 2025
+    with clicking(office.folder, today=invoice.issued) as client:
+        page = client.get("/office/members/m1")
+    assert '?year=2025" aria-current' in page.text
+    assert f"/documents/{invoice.number}.pdf" in page.text
+
+
 def test_corrected_readings_weight_the_price_and_the_network_fee(tmp_path):
     table = f"Name;Zählpunkt;Richtung;von;bis\nAda;{ADA};Verbrauch;31.10.2026;01.11.2026\n"
     office = new_office(tmp_path, f"{table}Sun;{SUN};Erzeugung;31.10.2026;01.11.2026\n")

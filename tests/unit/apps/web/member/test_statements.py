@@ -85,7 +85,7 @@ def test_a_statement_that_the_member_does_not_have_is_not_found(client, path):
 def test_only_days_after_the_last_invoice_count_so_far(client, member, label, amount):
     switch_member(client, member)
     assert f"8.0 kWh {amount} {label} so far {amount}" in words_of(client.get("/me/invoices"))
-    expected = f"{label} so far Since 1 December 2026, without fees and VAT {amount}"
+    expected = f"1 December 2026 · {label} so far, without fees and VAT {amount}"
     assert expected in words_of(client.get("/me"))
 
 

@@ -12,13 +12,14 @@ from tests.support.community_folder import ADA, BEN, SUN, SUNNY
 from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, write_report
 from tests.support.trading_community import run
 from tests.support.trading_invoices import MILL, catch_up, report, start, trade
-from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
+from tests.unit.apps.web.member.member_client import browse, fill_window, read_form, switch_member
 
 from gridpact.apps.web.member import agent
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.supplier_prices import (
     SupplierHistory,
     SupplierPrices,
+    read_supplier_history,
     read_supplier_prices,
     save_supplier_history,
 )
@@ -67,7 +68,16 @@ def read_text(page, element_id):
 def read_prices(page):
     fields = read_form(page, "supplier")
     del fields["request_id"]
-    return fields
+    return {name: values for name, values in fields.items() if any(values)}
+
+
+def list_removable(page):
+    return lxml.html.fromstring(page.text).xpath("//*[@name='remove']/@value")
+
+
+def list_retail(folder):
+    steps = read_supplier_history(folder)["m1"].list_steps("retail")
+    return {str(day): prices.retail_micro_per_kwh for day, prices in steps.items()}
 
 
 def read_figures(page):
@@ -77,50 +87,71 @@ def read_figures(page):
 def test_the_price_is_the_main_control_and_keeps_its_windows(own):
     with browse(own) as client:
         page = client.get(PATH)
-        assert read_prices(page) == {"retail": [""], "retail_windows": [""], "first_day": [""]}
+        assert read_prices(page) == {}
         assert "38.40\N{EN DASH}48.00" in read_text(page, "supplier")
         assert lxml.html.fromstring(page.text).xpath("//details[not(@open)]//form[@id='limits']")
         assert not read_text(page, "holds-since") + read_text(page, "exceptions")
-        page = client.post(PATH, data={"retail": "28,5", "retail_windows": "22:00-06:00\xa019"})
+        window = fill_window("22:00", "00:00", "19,5") | {"retail-0-weekdays": ["sat", "sun"]}
+        page = client.post(PATH, data={"retail": "28,5", **window})
         assert "29 November" in read_text(page, "holds-since")
         fields = read_prices(page)
-        assert fields == {
-            "retail": ["28.5"],
-            "retail_windows": ["22:00-06:00 19"],
-            "first_day": [""],
-        }
+        assert (fields["retail"], fields["retail-0-end"]) == (["28.5"], ["00:00"])
         client.post(PATH, data=fields | {"feed_in": "7"})
-        assert read_prices(client.get(PATH)) == fields | {
-            "feed_in": ["7"],
-            "feed_in_windows": [""],
-        }
+        assert read_prices(client.get(PATH)) == fields | {"feed_in": ["7"]}
+    assert read_supplier_prices(own)["m1"].to_json()["retail_windows"] == "22:00-24:00 sat-sun 19.5"
+
+
+def test_every_price_is_listed_and_stays_until_it_is_removed(own):
+    with browse(own) as client:
+        client.post(PATH, data={"retail": "27.5"})
+        page = client.post(PATH, data={"retail": "35", "first_day": "2026-12-05"})
+        assert read_prices(page) == {"retail": ["27.5"]}
+        assert "29 November" in read_text(page, "holds-since")
+        assert list_removable(page) == ["retail 2026-11-29", "retail 2026-12-05"]
+        client.post(PATH, data={"retail": "26"})
+        assert list_retail(own) == {"2026-11-29": 260_000, "2026-12-05": 350_000}
+        for _ in range(2):  # The second request comes from an outdated page.
+            client.post(PATH, data={"remove": "retail 2026-12-05"})
+            assert list_retail(own) == {"2026-11-29": 260_000}
+
+
+def test_removing_a_price_that_has_applied_ends_it(settled, tmp_path):
+    folder = shutil.copytree(settled, tmp_path / "c")
+    with browse(folder) as client:
+        page = client.post(PATH, data={"remove": "retail 2026-11-29"})
+    assert list(list_retail(folder).values()) == [300_000, None]
+    assert "retail 2026-11-29" not in list_removable(page)
 
 
 def test_a_price_with_a_later_first_day_is_not_reported_as_unsigned(own):
     with browse(own) as client:
         page = client.post(PATH, data={"retail": "28", "first_day": "2026-11-30"})
-    assert "30 November" in read_text(page, "holds-since")
-    assert read_prices(page)["first_day"] == ["2026-11-30"]
+    assert "30 November" in read_text(page, "stored-prices")
+    assert "does not use it yet" not in read_text(page, "supplier")
 
 
 @pytest.mark.parametrize(
-    ("field", "text"),
+    ("field", "fields"),
     [
-        ("retail", "0.28"),
-        ("retail", "1e1"),
-        ("retail", "28; 22:00-06:00 0.19"),
-        ("retail_windows", "22-6 19"),
-        ("retail_windows", "22:00-06:00 0.19"),
-        ("feed_in_windows", "10:00-16:00 4000"),
-        ("first_day", "soon"),
+        ("retail", {"retail": "0.28"}),
+        ("retail", {"retail": "1e1"}),
+        ("retail-0-start", fill_window("22:10", "06:00", 19)),
+        ("retail-0-end", fill_window("22:00", "22:00", 19)),
+        ("retail-0-price", fill_window("22:00", "06:00", "")),
+        ("retail-0-price", fill_window("22:00", "06:00", -1)),
+        ("retail_windows", fill_window("22:00", "06:00", 0.19)),
+        ("feed_in_windows", fill_window("10:00", "16:00", 4000, "feed_in-0")),
+        ("first_day", {"first_day": "soon"}),
+        ("first_day", {"first_day": "2026-11-28"}),
     ],
 )
-def test_invalid_input_is_kept_and_changes_nothing(founded, field, text):
+def test_invalid_input_is_kept_and_changes_nothing(founded, field, fields):
     with browse(founded) as client:
-        page = client.post(PATH, data={"retail": "28", field: text})
+        page = client.post(PATH, data={"retail": "28", **fields})
     assert page.status_code == 422
     (marked,) = lxml.html.fromstring(page.text).xpath("//*[@aria-invalid]")
-    assert (marked.name, marked.value) == (field, text)
+    assert marked.get("id") == field
+    assert all(read_form(page, "supplier")[name] == [text] for name, text in fields.items())
     assert not read_supplier_prices(founded)
 
 

@@ -10,7 +10,7 @@ import lxml.html
 import pytest
 from tests.support.community_folder import TODAY, new_office
 from tests.support.trading_community import run
-from tests.unit.apps.web.member.member_client import browse, read_form
+from tests.unit.apps.web.member.member_client import browse, fill_window, read_form
 
 from gridpact import Community
 from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
@@ -130,6 +130,14 @@ def test_saving_the_form_again_keeps_earlier_prices(office):
     assert list_entries(office) == [(date.min, 300_000, None), (MAY, 250_000, None)]
 
 
+def test_removing_a_price_keeps_its_other_days_and_the_other_price(office):
+    enter(office, "--retail", 30, "--feed-in", 7)
+    enter(office, "--retail", 25, "--from", MAY)
+    with browse(office.folder) as client:
+        client.post("/me/supplier", data={"remove": f"retail {date.min}"})
+    assert list_entries(office) == [(date.min, None, 70_000), (MAY, 250_000, 70_000)]
+
+
 def test_a_hidden_window_gets_the_parsers_advice(office):
     windows = "08:00-20:00 30; 10:00-16:00 18"
     with pytest.raises(ValueError, match="10:00-16:00") as expected:
@@ -138,7 +146,8 @@ def test_a_hidden_window_gets_the_parsers_advice(office):
         SetSupplierPrices("m1", retail_windows=windows).plan(office, TODAY)
     assert str(expected.value) in str(error.value)
     with browse(office.folder) as client:
-        page = client.post("/me/supplier", data={"retail_windows": windows})
+        fields = fill_window("08:00", "20:00", 30) | fill_window("10:00", "16:00", 18, "retail-1")
+        page = client.post("/me/supplier", data=fields)
     assert (page.status_code, str(expected.value) in page.text) == (422, True)
     assert list_entries(office) == []
 

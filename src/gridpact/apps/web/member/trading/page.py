@@ -32,7 +32,7 @@ from gridpact.apps.web.member.limits import (
 )
 from gridpact.apps.web.member.periods import Period
 from gridpact.apps.web.member.prices import read_slot_charges
-from gridpact.apps.web.member.supplier_form import save_supplier_form
+from gridpact.apps.web.member.supplier_form import submit_supplier_form
 from gridpact.apps.web.member.trading.day import read_trading_day
 from gridpact.apps.web.member.trading.positions import Position, read_positions
 from gridpact.apps.web.member.trading.standing import describe_own_standing
@@ -81,8 +81,8 @@ def set_supplier_prices(request: WebRequest) -> Response[Any]:
         raise NotFoundException
     if agent.obstacle is not None:
         form.problems.append(agent.obstacle)
-    elif confirmation := save_supplier_form(request, require_person(context), form):
-        return redirect(request, f"{PATH}#supplier", confirmation)
+    elif response := submit_supplier_form(request, require_person(context), f"{PATH}#supplier"):
+        return response
     return _render_page(request, {"supplier_form": form})
 
 

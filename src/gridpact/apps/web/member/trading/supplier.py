@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from gridpact.apps.web.member.access import require_person
-from gridpact.apps.web.member.supplier_form import build_supplier_form, list_common_prices
+from gridpact.apps.web.member.supplier_form import describe_supplier_form, list_common_prices
 from gridpact.apps.web.member.trading.supplier_effect import read_effect
 from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
 from gridpact.community.trading.own_prices import (
@@ -65,10 +65,10 @@ def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent)
     is_unsigned = False
     if not agent.has_own_key:
         history = read_supplier_history(office.folder)[person.id]
-        has_prices = history.on(date.max) != SupplierPrices()
+        has_prices = history.on(next_day) != SupplierPrices()
         is_unsigned = not _is_on_ledger(office, terms, person, history.on(next_day), next_day)
         if has_prices and not is_unsigned:
-            since = _find_first_day(office, terms, history)
+            since = _find_first_day(office, terms, history, next_day)
     else:
         has_prices = read_record(office.view, person.id).has_prices
     effect = read_effect(context, since or date.min)
@@ -84,7 +84,7 @@ def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent)
     with suppress(InputError):  # A missing tax rate must not take the whole page away.
         common = list_common_prices(context, next_day)
     return {
-        "supplier_form": build_supplier_form(context, person),
+        **describe_supplier_form(context, person),
         "common": common,
         "has_prices": has_prices,
         "is_unsigned": is_unsigned,
@@ -106,13 +106,16 @@ def _is_on_ledger(
     return False
 
 
-def _find_first_day(office: Office, terms: MarketTerms, history: SupplierHistory) -> date:
-    """Return the day since which the newest prices bind. Saving them again does not move it."""
-    prices = history.on(date.max)
-    entries = takewhile(lambda entry: entry[1] == prices, reversed(history.entries))
+def _find_first_day(
+    office: Office, terms: MarketTerms, history: SupplierHistory, day: date
+) -> date:
+    """Return the day since which the prices of `day` bind. Saving them again does not move it."""
+    prices = history.on(day)
+    begun = (entry for entry in reversed(history.entries) if entry[0] <= day)
+    entries = takewhile(lambda entry: entry[1] == prices, begun)
     earlier = (item for item in reversed(office.terms.terms) if item.first_day <= terms.first_day)
     binding_day = min(item.first_day for item in takewhile(do_prices_bind, earlier))
-    return max(min(day for day, _ in entries), date.fromisoformat(binding_day))
+    return max(min(first for first, _ in entries), date.fromisoformat(binding_day))
 
 
 def _list_exceptions(

@@ -63,7 +63,8 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
     used_years = {day.year for day in (*months, *(row.day for row in invoices))}
     years = sorted(used_years | {context.today.year})
     chosen = {str(year): year for year in years}.get(request.query_params.get("year", ""))
-    year = chosen or max(used_years, default=context.today.year)
+    # December's invoice is dated in January, a year that has no energy yet.
+    year = chosen or (max(months).year if months else max(used_years, default=context.today.year))
     months = {month: totals for month, totals in sorted(months.items()) if month.year == year}
     span = date(year, 1, 1), date(year, 12, 31)
     describe = partial(_describe_fields, currency=office.settings.currency)
@@ -91,7 +92,7 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         invoices=[
             (row, STATES[row.state], _TONES.get(row.state, ""))
             for row in reversed(invoices)
-            if row.day.year == year or row.open_cents
+            if row.day.year == year or row.period.startswith(str(year)) or row.open_cents
         ],
         application=find_approved(office.folder, member_id),
         changes=list_own_requests(office.folder, member_id),
