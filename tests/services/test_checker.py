@@ -468,6 +468,14 @@ def test_documents_are_proved_in_words(issued: Invoices, page: Page) -> None:
         assert [word for word in wanted if word not in text] == []
 
 
+def test_a_verdict_belongs_to_its_code_which_may_have_dashes(issued: Invoices, page: Page) -> None:
+    file, code = issued.file(next(iter(SHOWN))), issued.code.replace(" ", "-")
+    assert call("verify", file, "--root", code).code == 0
+    assert check_file(page, file.read_bytes(), code)[0] == ""
+    page.press("#code", "Backspace")
+    assert page.is_hidden("#result")
+
+
 def test_an_invoice_shows_only_consumption_lines(issued: Invoices, page: Page) -> None:
     """Sales are left out, because they appear on the member's credit note."""
     sent = issued.sent()

@@ -240,7 +240,12 @@ def test_a_guest_tries_to_break_the_ledger(start_demo, browser):
     edited = page.get_attribute("[data-edited]", "data-edited")
     verdict = page.text_content("[data-outcome=found]")
     assert (f" {edited} " in verdict, "Town" in verdict) == (True, True)
-    press("edit-block")  # The same button undoes the edit.
+    page.click("#try-switch")
+    press("switch-town")
+    press("switch-town")
+    see("[data-outcome=refused]")
+    press("undo-edit")
+    see("li[data-validator=town][data-state=online]")
 
     def read_wh(place):
         return int(page.get_attribute(f"[data-{place}-wh]", f"data-{place}-wh"))

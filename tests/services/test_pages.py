@@ -125,3 +125,39 @@ def test_a_guest_sets_a_price_and_sees_it_trade(tmp_path: Path, scenario, phone:
         served.call(clocks[0].go_to(clocks[0].now_s + HOUR_S))
         phone.get_by_role("img", name="14:00\N{EN DASH}15:00").wait_for()
     site.accounts.close()
+
+
+def test_a_live_page_goes_on_under_the_focus_and_says_when_it_cannot(folder, phone: Page) -> None:
+    def refresh(state: str) -> None:
+        def has_state() -> bool:
+            phone.clock.run_for(3000)
+            return phone.get_attribute("body", "data-freshness") == state
+
+        assert any(has_state() for _ in range(500))
+        assert phone.is_visible("#freshness") == (state != "live")
+
+    site = open_site(folder)
+    phone.clock.install()
+    with serving(site) as served:
+        address = f"{served.address}/network"
+        phone.goto(address)
+        link = phone.locator("#latest-blocks h3 a").first
+        link.evaluate("link => { link.removeAttribute('id'); link.focus(); }")
+        refresh("live")
+        assert link.evaluate("link => link.id !== '' && link === document.activeElement")
+
+        link.evaluate(
+            "link => link.parentNode.appendChild(document.createElement('input')).focus()"
+        )
+        refresh("held")
+        phone.evaluate("document.activeElement.blur()")
+
+        phone.route(address, lambda route: route.abort())
+        refresh("lost")
+        assert phone.is_hidden("#verdict")
+        phone.route(address, lambda route: route.fulfill(status=403))
+        refresh("ended")
+        phone.unroute(address)
+        refresh("live")
+        assert phone.is_visible("#verdict")
+    site.accounts.close()

@@ -81,6 +81,11 @@ class Faults:
         with self._lock:
             return name in self._validators.running
 
+    def list_failed(self) -> list[str]:
+        """Return the validators that have stopped although nobody switched them off."""
+        with self._lock:
+            return self._validators.stopped
+
     def switch(self, name: str, time: datetime, *, is_on: bool) -> None:
         """Start a partner's validator, or kill it as a power cut would."""
         with self._lock:
@@ -116,6 +121,8 @@ class Faults:
             if self.forgery is not None and self.forgery.violations is not None:
                 self.forgery.edit.undo()
                 self.forgery = None
+                if self.forger in self._validators.stopped:  # It has refused the edited copy.
+                    self._validators.start(self.forger)
 
     def change_reading(self) -> None:
         """Let the office sign a reading that the grid operator's file does not have."""

@@ -1,35 +1,82 @@
 // Conveniences for all pages, which also work without this script.
 const REFRESH_MS = 3000;
+const TIMEOUT_MS = 15000;
+const STALE_MS = 5000; // One failed refresh is no lost connection yet.
 const COPIED_MS = 2000;
 const MICRO_PER_CENT = 10000;
 const sliders = document.querySelectorAll(".gauge input");
+let answeredAt = Date.now();
 
 function listDisclosures(element) {
   return [element, ...element.querySelectorAll("details")].filter((item) => item.matches("details"));
 }
 
-// Replaces the elements that have an id and the attribute data-live with their current version.
-async function refresh() {
-  const headers = { "x-refresh": "1" };
-  const response = document.hidden ? null : await fetch(location.href, { headers }).catch(() => null);
-  if (response?.ok) {
-    const page = new DOMParser().parseFromString(await response.text(), "text/html");
-    for (const element of document.querySelectorAll("[data-live]")) {
-      const current = page.getElementById(element.id);
-      // Replacing the element that has the focus would send a keyboard user back to the top, unless
-      // it is a control without input whose successor can be found by its id.
-      const focused = element.contains(document.activeElement) ? document.activeElement : null;
-      const successor = focused?.matches("a, button, summary") && page.getElementById(focused.id);
-      if (!current || (focused && !successor)) continue;
-      const disclosures = listDisclosures(element);
-      listDisclosures(current).forEach((details, index) => (details.open = disclosures[index]?.open));
-      if (current.innerHTML === element.innerHTML) continue;
-      element.replaceWith(current);
-      if (successor) successor.focus({ preventScroll: true });
+// Returns the element that takes the focus when `current` replaces `element`.
+function findSuccessor(element, current) {
+  const focused = document.activeElement;
+  const twin = current.ownerDocument.getElementById(focused.id);
+  if (twin) return twin;
+  const peers = [...current.querySelectorAll(focused.localName)];
+  const sameLink = peers.find((peer) => peer.href && peer.href === focused.href);
+  const index = [...element.querySelectorAll(focused.localName)].indexOf(focused);
+  // The button in the same place could do something else, such as cancel another order.
+  return sameLink ?? (focused.matches("button") ? null : peers[index]) ?? current;
+}
+
+// Replaces the elements that have an id and the attribute data-live with their version in a page.
+// Returns false if one had to wait for the user.
+function replaceLiveElements(page) {
+  let isComplete = true;
+  for (const element of document.querySelectorAll("[data-live]")) {
+    const current = page.getElementById(element.id);
+    if (!current) {
+      element.toggleAttribute("hidden", true);
+      continue;
     }
-    sliders.forEach(previewLimit);
+    const disclosures = listDisclosures(element);
+    listDisclosures(current).forEach((details, index) => (details.open = disclosures[index]?.open));
+    if (current.isEqualNode(element)) continue;
+    const hasFocus = element.contains(document.activeElement);
+    if (hasFocus && document.activeElement.matches("input, select, textarea")) {
+      isComplete = false;
+      continue;
+    }
+    // Without a successor, a keyboard user would be sent back to the top.
+    const successor = hasFocus ? findSuccessor(element, current) : null;
+    element.replaceWith(current);
+    if (successor?.tabIndex < 0) successor.tabIndex = -1;
+    successor?.focus({ preventScroll: true });
+  }
+  sliders.forEach(previewLimit);
+  return isComplete;
+}
+
+// Updates the page, and returns its state: "live", or the name of a text of #freshness.
+async function update() {
+  const options = { headers: { "x-refresh": "1" }, signal: AbortSignal.timeout(TIMEOUT_MS) };
+  const response = await fetch(location.href, options);
+  if (response.status >= 500) return "lost";
+  // An ended session leads to the sign-in page.
+  if (response.redirected || !response.ok) return "ended";
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  return replaceLiveElements(page) ? "live" : "held";
+}
+
+async function refresh() {
+  if (!document.hidden) {
+    const state = await update().catch(() => "lost");
+    if (state !== "lost") answeredAt = Date.now();
+    if (state !== "lost" || Date.now() - answeredAt > STALE_MS) showFreshness(state);
   }
   setTimeout(refresh, REFRESH_MS);
+}
+
+function showFreshness(state) {
+  // Setting the same text again would make a screen reader repeat it.
+  if (document.body.dataset.freshness === state) return;
+  document.body.dataset.freshness = state;
+  const banner = document.getElementById("freshness");
+  banner.textContent = banner.dataset[state] ?? "";
 }
 
 // Copies a button's data-copy, and shows its data-done for a moment.

@@ -14,6 +14,7 @@ from gridpact.apps.web.framework.request_context import RequestContext, WebReque
 from gridpact.apps.web.network.audit import AUDITORS
 from gridpact.apps.web.network.contents import list_blocks, summarize_block, summarize_transaction
 from gridpact.core.text.translation import Message
+from gridpact.ledger.kernel.check_code import remove_separators
 
 BLOCKS_PER_PAGE, TRANSACTIONS_PER_PAGE = 50, 100
 _HEIGHT = re.compile(r"[0-9]{1,12}|[0-9]{1,3}([.,][0-9]{3}){1,3}")
@@ -82,13 +83,17 @@ def show_transaction(request: WebRequest, prefix: FromPath[str]) -> Response[Any
 @get("/network/search", sync_to_thread=True)
 def search(request: WebRequest, q: FromQuery[str] = "") -> Response[Any]:
     """Find a block by its number, hash or check code, or a transaction by its id."""
-    query = "".join(q.split()).lower()  # Invoices print their check code in groups.
+    context = get_context(request)
+    # Pages write "Block 12", and people copy that.
+    word = context.translator.gettext("Block").lower()
+    query = "".join(q.split()).lower().removeprefix(word).removeprefix("block").removeprefix("#")
+    digits = remove_separators(query)
     # Hashes come first, because the short form of one may consist of digits only.
-    if _HASH_PREFIX.fullmatch(query):
-        with get_context(request).folder.read_ledger() as view:
-            if stored := view.store.search_transaction(query):
+    if _HASH_PREFIX.fullmatch(digits):
+        with context.folder.read_ledger() as view:
+            if stored := view.store.search_transaction(digits):
                 return redirect(request, f"/network/transactions/{stored.id.hex()}")
-            if height := view.store.search_block(query):
+            if height := view.store.search_block(digits):
                 return redirect(request, f"/network/blocks/{height}")
     if _HEIGHT.fullmatch(query):
         return redirect(request, f"/network/blocks/{int(re.sub('[.,]', '', query))}")

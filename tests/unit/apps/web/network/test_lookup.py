@@ -6,6 +6,7 @@ from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.network import lookup
 from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.ledger.kernel.check_code import code_of
 from gridpact.operations.view import read_ledger
 
 
@@ -22,7 +23,9 @@ def search(client, query):
 def test_every_block_is_found_by_its_number_and_by_its_hash(visitor, store):
     for height in range(1, store.height() + 1):
         block_hash = record_hash(store.record(height)).hex()
-        for query in (f" {height} ", block_hash, block_hash[:9].upper()):
+        codes = [code_of(bytes.fromhex(block_hash)).replace(" ", gap) for gap in " -\N{EN DASH}"]
+        numbers = f" {height} ", f"Block {height}", f"#{height}"
+        for query in (*numbers, *codes, block_hash, block_hash[:9].upper()):
             page = search(visitor, query)
             assert page.url.path == f"/network/blocks/{height}"
             assert block_hash in page.text

@@ -13,6 +13,11 @@ const CODE_LETTERS = 32, GROUP = 4;
 const RECIPIENT = "recipient.json", STORED_FORM = "document.json";
 const PDF = bytesOf("%PDF-");
 
+/** Return a typed code without the spaces and dashes between its groups. */
+export function removeSeparators(typed) {
+  return typed.replace(/[\s\u2010-\u2015-]/g, "");
+}
+
 /** Numbers of the groups of four in which a short code differs from the block hash. */
 function otherGroups(code, found) {
   const starts = Array.from({ length: CODE_LETTERS / GROUP }, (_, place) => place * GROUP);
@@ -59,7 +64,7 @@ async function inPage(data) {
  * @returns the proved bill, and what the document says; throws a Refusal where nothing is proved
  */
 export async function check(data, typed) {
-  const code = (typed ?? "").replace(/\s+/g, "").toLowerCase();
+  const code = removeSeparators(typed ?? "").toLowerCase();
   const isPage = same(data.subarray(0, PDF.length), PDF);
   // A photo was never a proof, so it is no sign that somebody has changed one.
   must(isPage || /^\s*\{/.test(new TextDecoder().decode(data.subarray(0, 100))), "no-pdf",

@@ -1,6 +1,6 @@
 // The page itself: choosing a file, typing the code, showing what came of it.
 
-import { check } from "./check.js";
+import { check, removeSeparators } from "./check.js";
 import { element } from "./elements.js";
 import { Refusal } from "./refusal.js";
 import { provedParts, refusalParts } from "./results.js";
@@ -64,15 +64,17 @@ export function choose(files) {
 /** Write the code in groups of four, as documents print it, while it is typed at its end. */
 function group() {
   if (code.selectionStart < code.value.length) return;
-  const letters = code.value.replace(/\s+/g, "");
+  const letters = removeSeparators(code.value);
   code.value = letters.match(/.{1,4}/g)?.join(" ") ?? "";
 }
 
 form.addEventListener("submit", async (event) => {
   event.preventDefault();
   const [chosen] = file.files;
+  const typed = code?.value;
   const found = await run();
-  if (file.files[0] !== chosen) return; // A slow answer must not stand beside another file.
+  // A slow answer must not stand beside another file or code.
+  if (file.files[0] !== chosen || code?.value !== typed) return;
   show(found);
   result.focus();
   result.scrollIntoView();
@@ -82,7 +84,10 @@ file.addEventListener("change", () => {
   show(null);
   if (!code) form.requestSubmit();
 });
-code?.addEventListener("input", group);
+code?.addEventListener("input", () => {
+  group();
+  show(null);
+});
 code?.addEventListener("keydown", (event) => {
   if (event.key !== "Enter") return;
   event.preventDefault();
