@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, tzinfo
 from functools import cached_property
 from pathlib import Path
+from typing import Literal
 
 from gridpact.apps.web.data.audits import AuditRunner
 from gridpact.apps.web.data.community import Community
@@ -25,6 +26,9 @@ from gridpact.lab.demo_village.presets.preset import Preset
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.scores.elections import FIXED
 from gridpact.node.devnet import find_engine
+from gridpact.node.health.conditions import STALLED_AFTER_S
+from gridpact.node.membership.settings import NODE
+from gridpact.node.rpc.node_state import request_node_state
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import StoreView, read_ledger
 
@@ -121,6 +125,16 @@ class MarketFolder:
     def writes_bank_files(self) -> bool:
         """Whether payouts go into files for the bank, instead of being listed for a person."""
         return not self.community or self.community.read().office.settings.writes_bank_files
+
+    def find_pause(self) -> Literal["stopped", "no-quorum", "stalled"] | None:
+        """Return why this server's validator records nothing; None if it does, or there is none."""
+        if not (self.path / NODE).is_file():
+            return None
+        if (node := request_node_state(self.path)) is None:
+            return "stopped"
+        if not node.has_quorum:
+            return "no-quorum"
+        return "stalled" if node.stalled_s >= STALLED_AFTER_S else None
 
     def read_ledger(self) -> AbstractContextManager[StoreView]:
         """Open a snapshot of the ledger. Keep it briefly, because a reader blocks checkpoints."""

@@ -53,6 +53,7 @@ TOPICS = {
     "statements": Topic(_MEMBERS, "how-to/accounts", ("/me/statements",)),
     "details": Topic(_MEMBERS, "tutorials/first-steps-for-members", ("/me/details",)),
     "privacy": Topic(_MEMBERS, "explanation/personal-data", ("/privacy",)),
+    "market": Topic(_EVERYONE, "reference/glossary", ("/", "/market", "/network")),
     "signing-in": Topic(
         _EVERYONE, "how-to/logins", ("/sign-in", "/password", "/invitation", "/account")
     ),

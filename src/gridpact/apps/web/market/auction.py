@@ -28,7 +28,10 @@ class Trade(NamedTuple):
     seller: str
     buyer: str
     energy_wh: int
-    price_micro_per_kwh: int
+    price_micro_per_kwh: int | None
+    """None between microgrids, whose side payments cover all their trades."""
+    stage: int | None = None
+    """None outside the two-stage auction."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +41,6 @@ class Auction:
     quotes: dict[Side, list[Quote]]
     """The orders of each side, the best price first."""
     trades: list[Trade]
-    """The trades, the largest first."""
     traded_wh: dict[Side, Counter[str]]
     """Contracted energy by member."""
 
@@ -75,7 +77,7 @@ def read_auction(view: StoreView, market: str, start_s: int, members: Sequence[s
     slot = view.get(slot_key(market, start_s), SlotState)
     invariant(slot is not None and slot.phase >= Phase.CLEARED, "open orders must stay private")
     auction = Auction({side: [] for side in Side}, [], {side: Counter() for side in Side})
-    has_requests = view.genesis.markets[0].mechanism == "requests"
+    mechanism = view.genesis.markets[0].mechanism
     for member in members:
         orders = view.value(position_key("orders", member, market, start_s))
         contracts = view.value(position_key("contracts", member, market, start_s))
@@ -88,8 +90,9 @@ def read_auction(view: StoreView, market: str, start_s: int, members: Sequence[s
             auction.traded_wh[contract.side][member] += contract.energy_wh
             if contract.side is Side.BID:
                 price = contract.price_sum_micro_per_kwh // 2
+                stage = contract.stage if mechanism == "auction" else None
                 auction.trades.append(
-                    Trade(contract.counterparty, member, contract.energy_wh, price)
+                    Trade(contract.counterparty, member, contract.energy_wh, price, stage)
                 )
         for order in orders.orders if isinstance(orders, SlotOrders) else ():
             quote = Quote(
@@ -100,7 +103,7 @@ def read_auction(view: StoreView, market: str, start_s: int, members: Sequence[s
                 second_wh[order.nonce],
             )
             auction.quotes[order.side].append(quote)
-        for side, prefix in KEY_PREFIXES.items() if has_requests else ():
+        for side, prefix in KEY_PREFIXES.items() if mechanism == "requests" else ():
             if request := view.get(position_key(prefix, member, market, start_s), SlotRequest):
                 price = request.price_micro_per_kwh
                 auction.quotes[side].append(
@@ -108,7 +111,6 @@ def read_auction(view: StoreView, market: str, start_s: int, members: Sequence[s
                 )
     auction.quotes[Side.OFFER].sort(key=lambda quote: quote.price_micro_per_kwh)
     auction.quotes[Side.BID].sort(key=lambda quote: -quote.price_micro_per_kwh)
-    auction.trades.sort(key=lambda trade: -trade.energy_wh)
     return auction
 
 

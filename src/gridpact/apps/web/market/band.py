@@ -37,16 +37,19 @@ class Band(NamedTuple):
     gate: Gate | None
     problem: str
     """The error that stopped a simulation."""
+    pause: str | None
+    """The reason for which the validators record no trades."""
 
 
 def describe_band(state: MarketState, context: RequestContext) -> Band:
     """Return the current content of the banner at the top of the market page."""
     simulation = context.folder.simulation
     has_clock = simulation is not None or (context.folder.has_market and state.terms is not None)
-    gate = _find_gate(state, context) if has_clock else None
+    pause = context.folder.find_pause() if has_clock else None
+    gate = _find_gate(state, context) if has_clock and not pause else None
     problem = "" if simulation is None else simulation.market.now().problem
     lead = _write_lead(state, context, gate)
-    return Band(*_choose_headline(state, context), lead, has_clock, gate, problem)
+    return Band(*_choose_headline(state, context), lead, has_clock, gate, problem, pause)
 
 
 def _choose_headline(state: MarketState, context: RequestContext) -> tuple[str, str]:

@@ -15,8 +15,9 @@ from gridpact.core.units import WH_PER_KWH
 def plot_crossing(
     curves: Curves, stages: Sequence[Stages], translator: Translator, unit: str
 ) -> Plot:
-    """Draw the curves, and mark the energy of each stage along their axis."""
-    plot = plot_curves(curves, translator, unit, MEDIUM - 10)
+    """Draw the curves with the price of stage 2, and mark each stage's energy along their axis."""
+    result = curves.result._replace(price_micro_per_kwh=curves.first_stage_micro_per_kwh)
+    plot = plot_curves(curves._replace(result=result), translator, unit, MEDIUM - 10)
     bottom, top = float(plot.y_ticks[0]), float(plot.y_ticks[-1])
     strip = bottom, bottom + (top - bottom) / 12
     for row in stages:

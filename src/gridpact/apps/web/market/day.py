@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta, timezone, tzinfo
 from typing import NamedTuple
@@ -14,8 +14,10 @@ from gridpact.core.model import Clock, Phase, Side, SlotState, SlotTariff
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.ledger.days.types import midnight_s
 from gridpact.ledger.kernel.key_parts import parse_start_s
+from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.terms import is_date
+from gridpact.ledger.rules.timetable import has_lapsed
 from gridpact.operations.view import StoreView
 
 LONGEST_DAY_S = 26 * SECONDS_PER_HOUR
@@ -48,6 +50,8 @@ class MarketDay:
     """The energy to show for each slot: metered if the day has readings, else contracted."""
     tariffs: Mapping[int, SlotTariff] = field(default_factory=dict)
     """Tariffs by the start of their slot; empty on a day that is shared by a key."""
+    lapsed: Sequence[Exchange] = ()
+    """The slots that have no trades because they were not cleared before their delivery."""
 
     @property
     def span_s(self) -> tuple[int, int]:
@@ -69,6 +73,13 @@ class MarketDay:
             for exchange in self.exchanges
             if (t := self.tariffs.get(exchange.start_s))
         )
+
+    @property
+    def interruptions(self) -> list[Exchange]:
+        """The slots that lapsed after the day's trading had begun. A market can start at noon."""
+        lapsed = {slot.start_s for slot in self.lapsed}
+        first_s = min(self.tariffs.keys() - lapsed, default=0)
+        return [slot for slot in self.lapsed if slot.start_s > first_s]
 
     def localize(self, time_s: int) -> datetime:
         """Return a time in the members' zone."""
@@ -92,6 +103,16 @@ def read_slot_states(view: StoreView, now_s: int) -> dict[int, SlotState]:
             day = slots[max(begun)].tariff.billing_day
             return {s: slot for s, slot in slots.items() if slot.tariff.billing_day == day}
     return {}
+
+
+def list_lapsed(view: StoreView, slots: Iterable[int]) -> list[Exchange]:
+    """Return those of the slots that have lapsed, which the ledger publishes."""
+    market = view.genesis.markets[0]
+    return [
+        Exchange(start_s, end_of_slot_s(view, market, start_s), 0, None)
+        for start_s in slots
+        if has_lapsed(view, market.market, start_s)
+    ]
 
 
 def locate_day(

@@ -18,6 +18,7 @@ from gridpact.apps.web.market.day import (
     Exchange,
     MarketDay,
     hide_deviations,
+    list_lapsed,
     locate_day,
     read_slot_states,
 )
@@ -25,6 +26,7 @@ from gridpact.apps.web.market.details import Details, DetailsReader
 from gridpact.apps.web.market.grid import Grid, GridSlot, Home
 from gridpact.apps.web.market.intensity import DayFactors, mix_plants, read_fuels
 from gridpact.apps.web.market.privacy import Step, find_street
+from gridpact.apps.web.market.trade_list import TradeLog, list_trades, read_earlier_day
 from gridpact.community.billing.grid_factor import read_grid_factor
 from gridpact.community.views.energy.day_source import read_memberships
 from gridpact.community.views.energy.types import Slot
@@ -60,6 +62,8 @@ class Curves(NamedTuple):
     steps: dict[Side, list[Step]]
     is_merged: bool
     """Whether each step stands for several orders."""
+    first_stage_micro_per_kwh: int | None = None
+    """The mean price of stage 1, at which stage 2 trades; None unless this is a demo's auction."""
 
 
 class Trades(NamedTuple):
@@ -113,6 +117,7 @@ class MarketReader:
         self._grid: tuple[Mapping[str, Home], Grid | None] = {}, None
         self._grid_slot: GridSlot | None = None
         self._details = DetailsReader(folder)
+        self._log = TradeLog()
 
     def read(self, now: datetime) -> MarketState:
         """Return the current state. While one visitor waits for it, the others get the last one."""
@@ -135,6 +140,23 @@ class MarketReader:
         assert self._state is not None  # noqa: S101
         return self._state
 
+    def read_day(self, current: MarketDay, wanted: date) -> MarketDay | None:
+        """Return the page's day, or in a demo an earlier one; None if there is no such day.
+
+        A real community's earlier contracts stay hidden, because their difference from the
+        readings that have been published since could describe a few members.
+        """
+        if wanted == current.day:
+            return current
+        with self._folder.read_ledger() as view:
+            return read_earlier_day(view, current, wanted) if self._folder.is_demo else None
+
+    def record_trades(self) -> None:
+        """Remember a demo's new trades, so that they can be shown after their day is final."""
+        members = list(self._list_homes())
+        with self._folder.read_ledger() as view:
+            self._log.record(view, members)
+
     def read_trades(self, slot: Exchange) -> Trades | None:
         """Return the single trades of a cleared slot; None unless this is a demo that has them."""
         if not self._folder.is_demo:
@@ -142,11 +164,12 @@ class MarketReader:
         names = {member: home.name for member, home in self._list_homes().items()}
         with self._folder.read_ledger() as view:
             market = view.genesis.markets[0].market
+            trades = self._log.get_trades(slot.start_s)
             rows = [
                 trade._replace(
                     seller=names.get(trade.seller, trade.seller), buyer=names[trade.buyer]
                 )
-                for trade in read_auction(view, market, slot.start_s, list(names)).trades
+                for trade in trades or list_trades(view, slot.start_s, list(names))
             ]
             return (
                 Trades(slot, rows, find_clearing_block(view, market, slot.start_s))
@@ -187,6 +210,8 @@ class MarketReader:
         # All slots of a day-ahead market are cleared at once, and the current one matters most.
         is_day_ahead = terms is not None and terms.timetable and terms.timetable.day_ahead
         cleared = [slot for slot in day.contracted if slot.start_s <= now_s or not is_day_ahead]
+        lapsed = {slot.start_s for slot in day.lapsed}
+        cleared = [slot for slot in cleared if slot.start_s not in lapsed]
         traded = [slot for slot in cleared if slot.energy_wh]
         published = [
             SlotPrice(slot.start_s, slot.energy_wh, slot.price_micro_per_kwh)
@@ -200,7 +225,7 @@ class MarketReader:
         return MarketState(
             *(market, terms, members, is_complete, day, {}, self._read_factors(day, fuels)),
             self._read_grid(homes, measured, now_s),
-            self._read_curves(cleared[-1], homes) if cleared else None,
+            self._read_curves(cleared[-1], slots[cleared[-1].start_s], homes) if cleared else None,
             self.read_trades(traded[-1]) if traded else None,
             traded[::-1],
             expected.hours if expected else (),
@@ -269,6 +294,7 @@ class MarketReader:
         with self._folder.read_ledger() as view:
             market = view.genesis.markets[0]
             terms = get_terms(view, market.market, min(slots))
+            lapsed = list_lapsed(view, slots)
             cleared = {s: slot for s, slot in slots.items() if slot.phase >= Phase.CLEARED}
             private = {s for s, slot in cleared.items() if slot.traded_wh and not is_complete}
             self._auctions = {
@@ -317,16 +343,21 @@ class MarketReader:
         ]
         tariffs = {start_s: slot.tariff for start_s, slot in slots.items()}
         return MarketDay(
-            day, zone, is_complete, measured, contracted, exchanges or contracted, tariffs
+            day, zone, is_complete, measured, contracted, exchanges or contracted, tariffs, lapsed
         )
 
-    def _read_curves(self, result: Exchange, homes: Mapping[str, Home]) -> Curves | None:
+    def _read_curves(
+        self, result: Exchange, slot: SlotState, homes: Mapping[str, Home]
+    ) -> Curves | None:
         with self._folder.read_ledger() as view:
             auction = read_auction(
                 view, view.genesis.markets[0].market, result.start_s, list(homes)
             )
-        steps = auction.list_steps(is_merged=not self._folder.is_demo)
-        return Curves(result, steps, not self._folder.is_demo) if any(steps.values()) else None
+        is_merged, price = not self._folder.is_demo, slot.reference_price_micro_per_kwh
+        steps = auction.list_steps(is_merged=is_merged)
+        # Beside the mean by energy, this mean by trades would say more about single orders.
+        first_stage = None if is_merged or price < 0 else price
+        return Curves(result, steps, is_merged, first_stage) if any(steps.values()) else None
 
     def _read_grid(
         self, homes: Mapping[str, Home], measured: Mapping[date, list[Slot]], now_s: int

@@ -113,8 +113,12 @@ class ValidatorSet:
     @property
     def enough_count(self) -> int:
         """The smallest number of voters that is a quorum whichever they are."""
-        lightest_first = accumulate(sorted(member.weight for member in self.members))
-        return 1 + sum(weight < self.votes_needed for weight in lightest_first)
+        return self._count_quorum(heaviest_first=False)
+
+    @property
+    def fewest_count(self) -> int:
+        """The smallest number of voters that can be a quorum."""
+        return self._count_quorum(heaviest_first=True)
 
     @property
     def can_one_decide(self) -> bool:
@@ -125,6 +129,10 @@ class ValidatorSet:
         """Return whether the online validators can commit, optionally without the heaviest."""
         lost = max(self._online_weights, default=0) if after_failure else 0
         return self.online_weight - lost >= self.votes_needed
+
+    def _count_quorum(self, *, heaviest_first: bool) -> int:
+        weights = sorted((member.weight for member in self.members), reverse=heaviest_first)
+        return 1 + sum(total < self.votes_needed for total in accumulate(weights))
 
     @property
     def _online_weights(self) -> list[int]:

@@ -133,3 +133,17 @@ def test_no_two_signs_of_the_picture_overlap(count):
         for (x1, y1), (x2, y2) in combinations(places, 2):
             assert abs(x1 - x2) >= width or abs(y1 - y2) >= height
     assert not draw_scene(members, ["x" * 30] * count, WIDE).has_buildings
+
+
+@pytest.mark.parametrize("weights", [[1] * 5, UNEQUAL, [40, 30, 20, 5, 5]])
+def test_the_stated_number_of_signers_covers_every_minimal_quorum(show, weights):
+    voters = build_set("pbft", weights)
+    sizes = {
+        size
+        for size in range(1, 6)
+        for group in combinations(weights, size)
+        if sum(group) - min(group) < voters.votes_needed <= sum(group)
+    }
+    assert voters.fewest_count == min(sizes) <= max(sizes) <= voters.enough_count
+    has_range = f"{voters.fewest_count} to {voters.enough_count}" in show("pbft", weights, []).text
+    assert has_range == (voters.fewest_count < voters.enough_count)
