@@ -13,7 +13,7 @@ LAYERS = (
     # formats, which know nothing about a folder
     "typesetting json_lists csv_files findings demo_guard folder_lock",
     "invoicing",
-    "banking member_types question_types",
+    "banking member_types question_types value_checks",
     "tariffs",
     "settings",
     # records

@@ -69,16 +69,22 @@ def print_instructions(
     from rich.table import Table
     from rich.text import Text
 
+    from gridpact.community.value_checks import ask_about_cents
     from gridpact.operations.agents.contract import load_agent
-    from gridpact.operations.agents.instructions import Cents, CentsPerKg, list_keys_of_type
+    from gridpact.operations.agents.instructions import (
+        Cents,
+        CentsPerKg,
+        convert_cents,
+        list_keys_of_type,
+    )
 
     schema = load_agent(mechanism).instructions
     defaults, prices = msgspec.to_builtins(schema()), list_keys_of_type(schema, Cents)
     for key in prices:
         # A premium is a small surcharge, so a fraction of a cent is plausible there.
-        if "premium" not in key and isinstance(cents := given.get(key), float) and 0 < cents < 1:
-            meant = f"for {100 * cents:g} cents, set {key}={100 * cents:g}"
-            typer.echo(f"! {key}={cents:g} is less than one cent per kWh; {meant}", err=True)
+        if "premium" not in key and isinstance(cents := given.get(key), float):
+            for finding in ask_about_cents(key, convert_cents(cents)):
+                typer.echo(f"! {finding}", err=True)
     if as_json:
         signed = {"supplier_prices": dict(supplier_prices)} if supplier_prices else {}
         print_json({"given": dict(given), "defaults": defaults, **signed})

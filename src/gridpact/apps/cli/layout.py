@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, MutableMapping
+from datetime import date
 from pkgutil import resolve_name
 from typing import Any
 
@@ -41,15 +42,24 @@ class _Command(TyperCommand):
         return _without_type(super().get_params(ctx))
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Parse arguments, and explain a missing parameter or a text that is no number."""
+        """Parse arguments, and explain a missing one, a text that is no number or a wrong year."""
         ctx.meta[TYPED_WORDS] = tuple(args)
         try:
-            return super().parse_args(ctx, args)
+            rest = super().parse_args(ctx, args)
         except typer.BadParameter as error:
             if not error.message:  # a missing parameter has no message
                 error.message = getattr(error.param, "help", None) or ""
             error.message = _explain_bad_number(error.__cause__) or error.message
             raise
+        for param in self.params:
+            if isinstance(day := ctx.params.get(param.name or ""), date):
+                # These imports would slow down the many commands without dates.
+                from gridpact.community.value_checks import check_year
+                from gridpact.core.errors import InputError, Problem
+
+                if fault := check_year(day.year):
+                    raise InputError([Problem(param.opts[0], fault)])
+        return rest
 
 
 class _Group(TyperGroup):

@@ -15,9 +15,11 @@ from gridpact.community.tariffs.own_vat import convert_retail, remove_vat, resto
 from gridpact.community.tariffs.window_notation import (
     check_fit,
     format_time_of_day,
+    get_window_prices,
     parse_price_micro,
     parse_time_of_day,
 )
+from gridpact.community.value_checks import check_cents
 from gridpact.core.codec import decode
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.units import MICRO_PER_CENT
@@ -65,14 +67,15 @@ def build_own_prices(state: MemberState, given: Mapping[str, float | str]) -> Ow
             if key == RETAIL:
                 record = replace(record, retail_micro_per_kwh=_parse_retail(str(value)))
             elif key == FEED_IN:
-                price = parse_price_micro(str(value), PRICE_CENTS_MAX)
-                record = replace(record, feed_in_micro_per_kwh=price)
+                record = replace(record, feed_in_micro_per_kwh=_parse_price(str(value)))
             elif key == TIME_OF_DAY:
                 first_day = date.fromisoformat(terms.first_day)
                 time_of_day = parse_time_of_day(
                     str(value), terms.time_zone, first_day, PRICE_CENTS_MAX, ("retail", "feed_in")
                 )
                 check_fit(time_of_day, market.slot_length_s)
+                for window in time_of_day.windows if time_of_day else ():
+                    _require_cents(*get_window_prices(window).values())
                 record = replace(record, time_of_day=time_of_day)
             else:
                 text = f"is not a supplier's price{closest(key, KEYS)}; allowed: {', '.join(KEYS)}"
@@ -85,7 +88,17 @@ def build_own_prices(state: MemberState, given: Mapping[str, float | str]) -> Ow
 
 
 def _parse_retail(text: str) -> int:
-    price = parse_price_micro(text, PRICE_CENTS_MAX)
-    if price < MICRO_PER_CENT:  # Such as 0.32 for 32 cents, which would end all purchases.
-        raise ValueError("is less than one cent per kWh; give cents, such as 32")
+    if not (price := _parse_price(text)):
+        raise ValueError("would end all purchases; give cents per kWh, such as 32")
     return price
+
+
+def _parse_price(text: str) -> int:
+    price = parse_price_micro(text, PRICE_CENTS_MAX)
+    _require_cents(price)
+    return price
+
+
+def _require_cents(*prices_micro: int) -> None:
+    for doubt in filter(None, map(check_cents, prices_micro)):
+        raise ValueError(doubt)

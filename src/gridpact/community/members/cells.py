@@ -8,6 +8,7 @@ from functools import cache, lru_cache
 
 from gridpact.community.invoicing.printable import is_printable
 from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
+from gridpact.community.value_checks import check_year
 from gridpact.core.model import IntervalLabel
 from gridpact.core.spreadsheets import FORMULA
 from gridpact.core.text.amounts import HIGHEST_PRICES
@@ -104,6 +105,12 @@ def parse_day(text: str) -> date | None:
     clocks = (Clock(UTC, IntervalLabel.START, 0, month_first=flag) for flag in (False, True))
     seconds = {int(clock.times(pl.Series([text]))[0]) for clock in clocks} - {NOT_A_TIME}
     return datetime.fromtimestamp(seconds.pop(), UTC).date() if len(seconds) == 1 else None
+
+
+def check_written_year(text: str) -> Message | None:
+    """Return the error for a date whose year of four digits nobody can mean."""
+    match = re.match(r"(\d{4})-\d\d?-\d|\d\d?[./]\d\d?[./](\d{4})", text)
+    return check_year(int(match[1] or match[2])) if match else None
 
 
 def parse_last_day(text: str) -> date | None:

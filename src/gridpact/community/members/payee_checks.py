@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.community.member_types import Member
+    from gridpact.community.settings.sections import Sender
 
 _SIMILARITY_MIN = 0.75
 """It joins Meier and Maier, but neither Maria and Martin nor Huber and Gruber."""
@@ -65,6 +66,17 @@ def check_new_accounts(pairs: Sequence[tuple[Member, Member]]) -> Iterator[Findi
             "sure that the request came from the member."
         )
         yield Finding("bank_account_changed", Level.WARNING, text)
+
+
+def check_own_account(old: Sender, new: Sender) -> Iterator[Finding]:
+    """Warn of another bank account of the community. Its first one is only noted."""
+    before, after = ((key_of(item.iban), item.compact_qr_iban) for item in (old, new))
+    if before != after:
+        text = Message(
+            "The community's bank account changes. All further invoices and bank files name the "
+            "new one."
+        )
+        yield Finding("bank_account_changed", Level.WARNING if any(before) else Level.NOTE, text)
 
 
 def _may_be_successor(old: Member, new: Member) -> bool:

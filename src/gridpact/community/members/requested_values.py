@@ -30,6 +30,14 @@ def find_last_day(member: Member) -> date | None:
     return max((row.last_day for row in member.points if row.state != "refused"), default=None)
 
 
+def check_last_day(member: Member, day: date, today: date) -> Message | None:
+    """Return the error for a last day before the first. A future member may still withdraw."""
+    first_day = min((holding.first_day for holding in member.holdings), default=date.min)
+    if day < min(first_day, today):
+        return Message("Enter a last day that is not before the first day.")
+    return None
+
+
 def read_values(member: Member, kind: Kind) -> dict[str, str]:
     """Return a member's present values of the fields that a kind of request covers."""
     last_day = find_last_day(member)

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, TypeVar
 from gridpact.community.member_types import Holding, State, drop_zero_decimals, key_of
 from gridpact.community.members import cells
 from gridpact.community.members.columns import plain_name
+from gridpact.community.value_checks import INVALID_IBAN
 from gridpact.core.errors import Problem, shown
-from gridpact.core.text.translation import Message, Plain
+from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.fixed_point import ONE
 from gridpact.ledger.days.types import WHOLE_PERCENT
@@ -33,6 +34,7 @@ STATES: dict[State, str] = {
 """Words for the states of a metering point, including those of eegfaktura."""
 VALUE_GUESSED = "value_guessed"
 """The code of a table's warning about a guess on which amounts depend."""
+DAY_KEYS = ("from", "to", "signed", "last_used")
 _TEMPLATE_MARK = "[###"
 """Prefix of the instructions in eegfaktura's import template."""
 _TOTALS = {"summe", "gesamt", "total"}
@@ -68,16 +70,37 @@ class Row:
         """Parse a cell. An empty one gives the default; an invalid one is also reported."""
         text = self.text(key)
         value = parse(text) if text else default
+        if text and (fault := self.find_fault(key, value)):
+            self.reject_cell(key, fault)
+            return default
         if value is None and text:
-            self.reject(
-                Message(
-                    "{column} {value} is not allowed; allowed: {rule}; correct it",
-                    column=self.columns[key],
-                    value=shown(text),
-                    rule=rule,
-                )
-            )
+            self.reject_unreadable(key, rule)
         return default if value is None else value
+
+    def find_fault(self, key: str, value: object) -> Message | None:
+        """Return the error that a cell's text would get in any form or command."""
+        if key not in DAY_KEYS:
+            return INVALID_IBAN if key == "iban" and value is None else None
+        # Other programs write 9999 for an open end, also as the start of an inactive point.
+        is_active = _parse_state(self.text("state")) in {None, "active"}
+        is_too_late = key == "from" and value == LAST_DATE and is_active
+        return cells.check_written_year(self.text(key)) if value is None or is_too_late else None
+
+    def reject_cell(self, key: str, fault: Message) -> None:
+        """Report the error of a cell."""
+        cell = f"{self.columns[key]} {shown(self.text(key))}"
+        self.reject(join_messages(": ", cell, fault))
+
+    def reject_unreadable(self, key: str, rule: str | Message) -> None:
+        """Report a cell that cannot be parsed."""
+        self.reject(
+            Message(
+                "{column} {value} is not allowed; allowed: {rule}; correct it",
+                column=self.columns[key],
+                value=shown(self.text(key)),
+                rule=rule,
+            )
+        )
 
     def reject(self, message: str | Message) -> None:
         """Report a problem in this row."""

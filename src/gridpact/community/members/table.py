@@ -38,6 +38,7 @@ from gridpact.community.members.rows import (
 )
 from gridpact.community.members.sites import Site, find_site_columns, read_site
 from gridpact.community.members.vat_statuses import read_statuses
+from gridpact.community.value_checks import INVALID_IBAN
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -304,9 +305,7 @@ class MemberReader:
             country=home.read("country", cells.parse_country, self._country, "AT, DE, CH, …"),
             vat_id=text("vat_id"),
             tax_number=text("tax_number"),
-            iban=find_row(rows, "iban").read(
-                "iban", cells.parse_iban, "", Message("an IBAN without missing or mistyped digits")
-            ),
+            iban=find_row(rows, "iban").read("iban", cells.parse_iban, "", INVALID_IBAN),
             bic=text("bic"),
             email=text("email"),
         )

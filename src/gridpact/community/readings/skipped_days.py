@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from datetime import date
+from itertools import compress
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
+from gridpact.community.member_types import key_of
+from gridpact.community.members.membership_gaps import find_membership_gaps
 from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.readings.gaps import spans_of
 from gridpact.core.text.translation import DayRange, Message, Plain
@@ -37,10 +40,7 @@ def describe_skipped_days(
     for person in people:
         for holding in person.member.holdings:
             holders[ledger_point_id(office, holding.point)].append((person, holding))
-    # Grid operators' reports have zeros on the days before a metering point joins.
-    is_measured = readings.wh.any(axis=0) & ~readings.unread
-    has_energy = np.logical_or.reduceat(is_measured, readings.firsts, axis=1).tolist()
-    for point, by_day in zip(readings.points, has_energy, strict=True):
+    for point, by_day in zip(readings.points, _mark_days_with_energy(readings), strict=True):
         point_id = ledger_point_id(office, point)
         own = holders[point_id]
         names = sorted({person.member.name for person, _ in own})
@@ -61,6 +61,32 @@ def describe_skipped_days(
                 days=DayRange(first, last),
                 point=point,
             )
+
+
+def describe_skipped_gaps(
+    office: Office, people: Sequence[Person], readings: Readings
+) -> Iterator[Message]:
+    """Name the gaps between two memberships in which the files have energy that is skipped."""
+    if not (gaps := list(find_membership_gaps(people))):
+        return
+    marks = dict(zip(map(key_of, readings.points), _mark_days_with_energy(readings), strict=True))
+    for gap in gaps:
+        point_id = ledger_point_id(office, gap.point)
+        days = compress(readings.days, marks.get(key_of(gap.point), ()))
+        # Stored readings have a lasting question of their own.
+        if any(
+            gap.first_day <= day <= gap.last_day
+            and not any(_is_stored(office, p, point_id, day) for p in (gap.before, gap.after))
+            for day in days
+        ):
+            yield gap.describe()
+
+
+def _mark_days_with_energy(readings: Readings) -> list[list[bool]]:
+    """Return for each metering point and day whether any energy was measured."""
+    # Grid operators' reports have zeros on the days before a metering point joins.
+    is_measured = readings.wh.any(axis=0) & ~readings.unread
+    return np.logical_or.reduceat(is_measured, readings.firsts, axis=1).tolist()  # type: ignore[no-any-return]
 
 
 def _is_stored(office: Office, person: Person, point_id: str, day: date) -> bool:

@@ -22,6 +22,7 @@ from gridpact.community.tariffs.window_notation import (
     parse_price_micro,
     parse_time_of_day,
 )
+from gridpact.community.value_checks import ask_about_cents
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Message, join_messages, verbatim
@@ -186,15 +187,18 @@ def _list_prices(terms: MarketTerms) -> Iterator[tuple[str, str, int]]:
             yield format_times(window), key, price_micro
 
 
-def warn_of_low_prices(terms: MarketTerms, keys: Container[str] = PRICE_FIELDS) -> Iterator[str]:
-    """Name the prices below one cent, which were probably meant as euros or dollars."""
+def check_low_prices(
+    terms: MarketTerms, keys: Container[str] = ("retail", "feed_in")
+) -> Iterator[Finding]:
+    """Ask about the prices of energy below one cent. A network fee is often that low."""
     for times, key, price_micro in _list_prices(terms):
-        if key in keys and 0 < price_micro < MICRO_PER_CENT:
-            price = f"{times} {key}={cents_text(price_micro)}".lstrip()
-            yield (
-                f"{price} is less than one cent per kWh; for "
-                f"{cents_text(100 * price_micro)} cents, set {key}={cents_text(100 * price_micro)}"
-            )
+        if key in keys:
+            yield from ask_about_cents(_name_term(times, key), price_micro)
+
+
+def _name_term(times: str, key: str) -> Message:
+    subject = verbatim(key).in_browser(LABELS.get(key, verbatim(key)))
+    return join_messages(", ", subject, times) if times else subject
 
 
 def check_new_terms(
@@ -215,12 +219,12 @@ def check_new_terms(
     for (times, key), value in _list_amounts(new, market).items():
         if ("", key) not in old:
             continue
-        subject = verbatim(key).in_browser(LABELS.get(key, verbatim(key)))
-        if times:
-            subject = join_messages(", ", subject, times)
+        subject = _name_term(times, key)
         # A new window is compared with the standing price.
         before, replaces = (item.get((times, key), item.get(("", key))) for item in (old, planned))
         yield from check_size(subject, first_day, value, before or Decimal(0), replaces)
+    known = list(check_low_prices(replaced))
+    yield from (finding for finding in check_low_prices(new) if finding not in known)
     yield from check_start(Message("Market terms"), first_day, today, last_change)
 
 

@@ -33,7 +33,11 @@ from gridpact.community.views.readings.devices.replacement import (
     find_differences,
 )
 from gridpact.community.views.readings.eda import ask_about_points
-from gridpact.community.views.readings.questions import ask_about_totals, ask_about_unknown_messages
+from gridpact.community.views.readings.questions import (
+    ask_about_membership_gaps,
+    ask_about_totals,
+    ask_about_unknown_messages,
+)
 from gridpact.core.text.translation import join_messages, verbatim
 
 if TYPE_CHECKING:
@@ -71,6 +75,7 @@ def list_plain_questions(office: Office) -> list[Question]:
         *ask_about_devices(office, people),
         *ask_about_differences(office, find_differences(office, people)),
         *ask_about_totals(office, people),
+        *ask_about_membership_gaps(office, people),
         *ask_about_points(office, people),
         *ask_about_unknown_messages(office),
         *ask_about_shares(office, people),
@@ -107,6 +112,7 @@ def check_questions(office: Office, period: str) -> list[Finding]:
         *ask_about_fuels(office, people),
         *ask_about_differences(office, find_differences(office, people)),
         *ask_about_totals(office, people),
+        *ask_about_membership_gaps(office, people),
         *ask_about_points(office, people),
     )
     # A replacement has the values of its period, and `check_facts` names those that differ.

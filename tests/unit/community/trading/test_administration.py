@@ -271,14 +271,14 @@ def test_euros_in_place_of_cents_are_rejected_or_reported(folder, tmp_path):
         "--accept",
         "large_change",
     )
-    assert "! feed_in=0.08 is less than one cent per kWh; for 8 cents" in shown
+    assert "! feed_in: 0.08 is less than one cent" in shown
     founding = ("community", "init", tmp_path / "new", "--name", "N", "--market", "auction")
     for option, text in (("--term=retail=0.32", "nobody could"), ("--carbon=0.2", "like kg")):
         assert text in call(*founding, "--unsealed", option).err
     assert not (tmp_path / "new").exists()
     done = call("community", "instruct", folder, "m1", "--set", "buy_below=0.20")
     assert "0.2 cents per kWh" in " ".join(done.out.split())
-    assert "for 20 cents, set buy_below=20" in done.err
+    assert "buy_below: 0.2 is less than one cent" in done.err
 
 
 def test_advance_says_that_the_clock_does_not_run_backwards(folder):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import date
 from decimal import Decimal
@@ -12,6 +11,7 @@ from decimal import Decimal
 from litestar.enums import RequestEncodingType
 
 from gridpact.apps.web.framework.request_context import WebRequest
+from gridpact.community.value_checks import check_year
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.node.client.outages import OUTAGE_CODES
@@ -106,11 +106,17 @@ class Form:
 
     def read_date(self, name: str, *, required: bool = False) -> date | None:
         """Return the date of a date field."""
-        if text := self.read_text(name, required=required):
-            with suppress(ValueError):
-                return date.fromisoformat(text)
+        if not (text := self.read_text(name, required=required)):
+            return None
+        try:
+            day = date.fromisoformat(text)
+        except ValueError:
             self.reject(name, Message("Enter a date such as 2027-01-31."))
-        return None
+            return None
+        if error := check_year(day.year):
+            self.reject(name, error)
+            return None
+        return day
 
     def read_choice(self, name: str, choices: Collection[str]) -> str:
         """Return the selected option."""

@@ -38,8 +38,6 @@ class SetupProgress:
 
     next_path: str = ""
     """The page at which the office continues; empty if it has finished."""
-    recovery_code: str = ""
-    """The office key's recovery code, kept in memory until the office has written it down."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,8 +64,6 @@ class Site:
     """Rate limit for codes, separate so that a flood of invented names cannot evict its counts."""
     household_sessions: set[str] = field(default_factory=set)
     """Sessions of office users and auditors who last used their pages as a member."""
-    recovery_codes: dict[str, str] = field(default_factory=dict)
-    """New recovery codes by session, until the user has written them down."""
     challenges: Challenges = field(default_factory=Challenges)
     toasts: ToastStore = field(default_factory=ToastStore)
     drafts: DraftStore = field(default_factory=DraftStore)

@@ -16,7 +16,6 @@ from gridpact.apps.web.assets import send_asset
 from gridpact.apps.web.framework.errors import explain_bug
 from gridpact.apps.web.framework.site import Site
 from gridpact.apps.web.setup import pages, restore_pages
-from gridpact.apps.web.setup.last_steps import RECOVERY
 from gridpact.apps.web.setup.restorer import Restorer
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.sign_in.auth import choose_language
@@ -64,16 +63,15 @@ class SetupApp:
         else:
             await self._current(scope, receive, send)
 
-    async def _hand_over(self, key: SigningKey | None, recovery_code: str = "") -> Site:
+    async def _hand_over(self, key: SigningKey | None, next_path: str = "") -> Site:
         """Start the real site, and route all further requests to it.
 
         Args:
-            recovery_code: the code of a new community, with which the wizard's last steps begin.
+            next_path: the page with which the wizard's last steps begin, in a new community.
         """
         app = await sync_to_thread(self._open_site, key)
         site: Site = app.state.site
-        if recovery_code:
-            site.setup.next_path, site.setup.recovery_code = RECOVERY, recovery_code
+        site.setup.next_path = next_path
         started = asyncio.Event()
 
         # A lifespan must begin and end in the same task, and this request's task ends too soon.

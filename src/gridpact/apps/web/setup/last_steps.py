@@ -15,8 +15,10 @@ from gridpact.apps.web.framework.request_context import WebRequest, get_context,
 from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.launch.switching import list_switch_steps
 from gridpact.apps.web.office.settings import target_form
+from gridpact.apps.web.office.settings.recovery import read_new_code
 from gridpact.apps.web.setup.steps import STEPS
 from gridpact.community.actions.backups.office_copy import ChooseTarget, check_choice
+from gridpact.community.actions.backups.unconfirmed_code import discard_code, find_code
 from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.backups.targets.types import Target
 from gridpact.community.readings.gaps import days_with_readings
@@ -37,20 +39,23 @@ async def resume(request: WebRequest) -> Response[Any]:
 @get("/recovery-code", sync_to_thread=True)
 def show_recovery_code(request: WebRequest) -> Response[Any]:
     """Show the code until the office confirms that it is written down."""
-    progress = get_context(request).site.setup
-    if not progress.recovery_code:
-        return redirect(request, progress.next_path or "/office")
-    code = progress.recovery_code
+    context = get_context(request)
+    if not context.community.jobs.can_write and find_code(context.folder.path):
+        return redirect(request, "/office/unlock")
+    if not (code := read_new_code(request)):
+        next_path = context.site.setup.next_path
+        return redirect(request, "/office" if next_path in {"", RECOVERY} else next_path)
     return render(request, "setup/recovery_code.html", step="review", steps=STEPS, code=code)
 
 
 @post("/recovery-code", sync_to_thread=True)
 def forget_recovery_code(request: WebRequest) -> Response[Any]:
-    """Remove the code from the server's memory."""
-    progress = get_context(request).site.setup
-    if progress.recovery_code:
-        progress.recovery_code, progress.next_path = "", COPY
-    return redirect(request, progress.next_path or "/office")
+    """Delete the code, which is written down."""
+    context = get_context(request)
+    if read_new_code(request):
+        discard_code(context.folder.path)
+        context.site.setup.next_path = COPY
+    return redirect(request, context.site.setup.next_path or "/office")
 
 
 @get("/copy", sync_to_thread=True)
@@ -98,7 +103,7 @@ def show_readings(request: WebRequest) -> Response[Any]:
 def finish(request: WebRequest) -> Response[Any]:
     """End the wizard."""
     progress = get_context(request).site.setup
-    if progress.recovery_code:
+    if read_new_code(request):
         return redirect(request, RECOVERY)
     progress.next_path = ""
     return redirect(request, "/office", Message("Setup is complete."))
@@ -111,8 +116,7 @@ def _read_stored_target(request: WebRequest) -> Target | None:
 
 def _is_in_last_steps(request: WebRequest) -> bool:
     """Return whether the recovery code is written down, and the wizard has not ended."""
-    progress = get_context(request).site.setup
-    return bool(progress.next_path) and not progress.recovery_code
+    return get_context(request).site.setup.next_path not in {"", RECOVERY}
 
 
 def _render_copy(request: WebRequest, form: Form) -> Response[Any]:

@@ -84,7 +84,7 @@ async def create_community(request: WebRequest) -> Response[Any]:
                 form = Form(problems=[Problem("", line) for line in str(error).splitlines()])
                 return await sync_to_thread(_render_review, request, form)
             state.founded = founded
-            await state.hand_over(founded.key, founded.recovery_code)
+            await state.hand_over(founded.key, RECOVERY)
     session = make_cookie(request, SESSION, state.founded.session, SIGNED_IN_S)
     cookies = [session, make_cookie(request, COOKIE, "", 0)]
     return Redirect(RECOVERY, cookies=cookies, status_code=303)
@@ -181,7 +181,8 @@ def _render_review(request: WebRequest, form: Form) -> Response[Any]:
     }
     status = 200 if form.is_valid else 422
     values = {"form": form, "sections": sections, "folder": str(wizard.folder)}
-    return render_page(request, "review", status, step="review", **values)
+    findings = wizard.list_questions(translator)
+    return render_page(request, "review", status, step="review", findings=findings, **values)
 
 
 def _describe(field: Field, value: Any, translator: Translator) -> Message | date | str:

@@ -16,14 +16,19 @@ from gridpact.apps.web.credentials import accounts, passwords
 from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.office.settings.fields import Group, list_fields, read_values
 from gridpact.apps.web.office.settings.market_fields import read_terms, reject_terms
+from gridpact.apps.web.setup.last_steps import RECOVERY
 from gridpact.apps.web.setup.steps import DEFAULTS, FORMS, TRADING, build_groups
 from gridpact.community.actions.backups.office_key import new_code
+from gridpact.community.actions.backups.unconfirmed_code import keep_code
 from gridpact.community.actions.founding import Founding, create_community, preview_terms
 from gridpact.community.actions.settings.settings_file import edit_settings, parse_settings
+from gridpact.community.findings import Finding
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles, read_profile
 from gridpact.community.office import KEY
-from gridpact.community.settings import CONTRACTS, PROFILE_FILE, example
+from gridpact.community.settings import CONTRACTS, PROFILE_FILE, Settings, example
 from gridpact.community.trading.terms import KEYS as TERMS
+from gridpact.community.trading.terms import check_low_prices
+from gridpact.community.views.billing.price_change_questions import ask_about_low_prices
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 from gridpact.markets.sharing.rules import KEYS
@@ -38,7 +43,6 @@ class SetupResult(NamedTuple):
     """The result of the wizard, from which the community's site starts."""
 
     key: SigningKey
-    recovery_code: str
     session: str
     """Token with which the office is signed in."""
 
@@ -128,6 +132,14 @@ class Wizard:
             answers["sharing_from"] = (day - timedelta(days=1)).replace(day=1)
         return answers | {"time_zone": zone, "country": self.profile.country}
 
+    def list_questions(self, translator: Translator) -> list[Finding]:
+        """Return the questions that the valid answers would raise on a later page."""
+        answers = self.read_answers(translator)
+        settings = self._parse_settings(answers)
+        if answers["model"] == TRADING:
+            return list(check_low_prices(preview_terms(_build_founding(answers), settings)))
+        return [question.finding for question in ask_about_low_prices(settings)]
+
     def create(self, translator: Translator) -> SetupResult:
         """Create the folder, with the office's account, in one atomic step."""
         answers, results = self.read_answers(translator), []
@@ -135,8 +147,9 @@ class Wizard:
 
         def finish(aside: Path) -> None:
             key, code = unlock(aside / KEY, passphrase), new_code(aside / KEY, passphrase)
-            session = _open_account(aside, answers["account"], self.values["password"])
-            results.append(SetupResult(key, code, session))
+            account, session = _open_account(aside, answers["account"], self.values["password"])
+            keep_code(aside, code, key, account, RECOVERY)
+            results.append(SetupResult(key, session))
 
         with TemporaryDirectory() as temporary:
             text, profile = self._write_settings(answers), self._write_profile(Path(temporary))
@@ -180,6 +193,11 @@ class Wizard:
         }
         return edit_settings(text, changes)
 
+    def _parse_settings(self, answers: dict[str, Any]) -> Settings:
+        with TemporaryDirectory() as temporary:
+            self._write_profile(Path(temporary))
+            return parse_settings(self._write_settings(answers), Path(temporary))
+
     def _check_prices(self, form: Form, translator: Translator) -> None:
         """Check the prices in combination, as the creation of the folder will."""
         answers = self.read_answers(translator)
@@ -187,9 +205,7 @@ class Wizard:
         if model == TRADING:
             read_terms(self.list_groups("prices", translator), form)
         try:
-            with TemporaryDirectory() as temporary:
-                self._write_profile(Path(temporary))
-                settings = parse_settings(self._write_settings(answers), Path(temporary))
+            settings = self._parse_settings(answers)
             if model == TRADING and form.is_valid:
                 preview_terms(_build_founding(answers), settings)
         except InputError as error:
@@ -231,10 +247,11 @@ def _check_secret(form: Form, name: str) -> None:
         form.reject(f"{name}_again", Message("The two entries differ. Enter both again."))
 
 
-def _open_account(folder: Path, name: str, password: str) -> str:
-    """Create the office's account, and return the token of its first session."""
+def _open_account(folder: Path, name: str, password: str) -> tuple[int, str]:
+    """Create the office's account, and return its id and the token of its first session."""
     now_s = int(time.time())
     with closing(accounts.Accounts(folder / accounts.FILE)) as store:
         invitation = store.invite(name, accounts.Role.OPERATOR, "", now_s)
         passwords.accept(store, invitation, password, now_s)
-        return store.begin_session(store.list_all()[0], now_s)
+        account = store.list_all()[0]
+        return account.id, store.begin_session(account, now_s)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from asyncio import get_running_loop
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated, Any
 from urllib.parse import urlencode
@@ -33,6 +34,7 @@ from gridpact.apps.web.framework.request_context import (
 )
 from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.words import LANGUAGES
+from gridpact.community.findings import Finding
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -188,6 +190,12 @@ def require_fresh_sign_in(request: WebRequest, within_s: int = FRESH_S) -> None:
     # A guest of the demo has no password with which to sign in again.
     if not (is_fresh(context, within_s) or is_guest(context)):
         raise NotAuthorizedException
+
+
+def guard_bank_accounts(request: WebRequest, findings: Iterable[Finding]) -> None:
+    """Require a recent sign-in if a plan's findings say that it changes a bank account."""
+    if any(finding.code == "bank_account_changed" for finding in findings):
+        require_fresh_sign_in(request)
 
 
 def is_guest(context: RequestContext) -> bool:

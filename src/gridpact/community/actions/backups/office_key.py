@@ -16,6 +16,7 @@ from nacl.utils import random
 from gridpact.community.actions.backups.copier import secure_records
 from gridpact.community.actions.backups.records import RECOVERY
 from gridpact.community.actions.backups.running_key import hand_over
+from gridpact.community.actions.backups.unconfirmed_code import discard_code
 from gridpact.community.mail.password import reseal_mail_password
 from gridpact.community.members.directory import read_people, sealed_anew, write_people
 from gridpact.community.office import KEY, LEDGER, OFFICE, Task, command_line
@@ -61,6 +62,7 @@ def unseal_duty_key(folder: Path, key: SigningKey) -> None:
 def new_code(path: Path, passphrase: bytes | None) -> str:
     """Seal a copy of a key with a new recovery code, and return the code."""
     code = base64.b32encode(random(CODE_BYTES)).decode()
+    discard_code(path.parent)
     change_passphrase(path, passphrase, code.encode(), into=path.parent / RECOVERY)
     return "-".join(code[place : place + 4] for place in range(0, len(code), 4))
 

@@ -52,7 +52,7 @@ from gridpact.community.payments.approvals import check_limit, has_limit
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.blocked_debits import DebitForecast
 from gridpact.community.trading.market_days import project_billing
-from gridpact.community.trading.terms import warn_of_low_prices
+from gridpact.community.trading.terms import check_low_prices
 from gridpact.community.trading.unconfirmed_days import check_billed_days, check_released_days
 from gridpact.community.views.backups.office_copy import check_copied, read_status, require_copied
 from gridpact.community.views.billing.checks import STATEMENT_CODES, check_drafts
@@ -150,8 +150,8 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         # No action's plan sees the terms with which a market is founded.
         days = filterfalse(settings.has_own_prices, days_between(*settings.days_of(self.period)))
         terms = (office.terms.on(day.isoformat()) for day in days)
-        low = dict.fromkeys(text for item in terms for text in warn_of_low_prices(item, ["retail"]))
-        yield from list_findings("low_price", Level.CONFIRM, low)
+        low = {str(item): item for own in terms for item in check_low_prices(own, ["retail"])}
+        yield from low.values()
         day_before = settings.days_of(self.period)[0] - timedelta(1)
         earlier = settings.period(day_before)
         is_settled = settings.bills_day(day_before) and settled_day(office, day_before) is not None

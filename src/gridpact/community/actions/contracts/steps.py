@@ -9,7 +9,6 @@ field. Callers hold the folder's lock.
 from __future__ import annotations
 
 from datetime import date, timedelta
-from decimal import Decimal
 from typing import TYPE_CHECKING, NoReturn
 from unicodedata import category
 
@@ -30,6 +29,7 @@ from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET, send_with_shared_keys
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.trading.agents import SUSPENDED, may_sign_for, open_author
+from gridpact.community.value_checks import check_cents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT
@@ -418,14 +418,8 @@ def require_valid_price(office: Office, price_micro_per_kwh: int) -> None:
             limit=f"{limit:g}",
         )
         _reject("price", text)
-    if 0 < price_micro_per_kwh < MICRO_PER_CENT:  # most likely an amount in euros
-        text = Message(
-            "The price is in cents per kWh, and {price} is less than one cent. Did you mean "
-            "{cents}? For a gift, the price is 0.",
-            price=Decimal(price_micro_per_kwh) / MICRO_PER_CENT,
-            cents=Decimal(100 * price_micro_per_kwh) / MICRO_PER_CENT,
-        )
-        _reject("price", text)
+    if doubt := check_cents(price_micro_per_kwh):
+        raise InputError([Problem("price", doubt, "low_price")])
 
 
 def _check_range(field: str, day: date, earliest: date, latest: date) -> None:

@@ -29,10 +29,11 @@ from gridpact.community.members.directory import read_people, write_people
 from gridpact.community.members.point_terms import drop_repeats
 from gridpact.community.members.reversals import list_changed_values
 from gridpact.community.members.timeline import list_dates
+from gridpact.community.value_checks import check_year
 from gridpact.community.views.corrections.questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+from gridpact.energy.tables.calendar import FIRST_DATE
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -74,9 +75,8 @@ class SetFirstDay(Action[DatedValue, None]):
                 key=self.key,
             )
             raise build_stop("question_not_open", [Problem("", text)])
-        if not FIRST_DATE <= self.day <= LAST_DATE:
-            text = Message("{day} is not a possible first day. Check the year.", day=self.day)
-            raise InputError([Problem("day", text)])
+        if fault := check_year(self.day.year):
+            raise InputError([Problem("day", fault)])
         digest = compute_digest(entry.value)
         if entry.question:
             return self._plan_rows(office, digest)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from gridpact.community import clock
 from gridpact.community.actions.billing.accepted_timeline import accept_values
 from gridpact.community.actions.billing.changed_amounts import note_further_corrections
 from gridpact.community.actions.members.erasure import Erasure, forget
@@ -42,9 +43,12 @@ from gridpact.community.members.fields import (
 )
 from gridpact.community.members.keys import key_changes
 from gridpact.community.members.mandates import read_debited_mandates, reuses_reference
+from gridpact.community.members.membership_gaps import find_membership_gaps
 from gridpact.community.members.payee_checks import check_new_accounts, check_new_names
 from gridpact.community.members.rows import VALUE_GUESSED
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.tariffs.plausibility import check_start
+from gridpact.community.value_checks import ask_about_cents
 from gridpact.community.views.backups.office_copy import list_unerased_folders
 from gridpact.community.views.corrections.questions import list_timeline_questions
 from gridpact.community.views.members.change_requests import check_reverted_requests
@@ -54,10 +58,10 @@ from gridpact.community.views.members.shared_ibans import ask_about_shared_ibans
 from gridpact.community.views.members.table_questions import check_reversals
 from gridpact.community.views.questions import apply_answers, is_answered, select_open
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message, join_messages
+from gridpact.core.text.translation import Message, join_messages, verbatim
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from datetime import date
     from pathlib import Path
 
@@ -313,6 +317,7 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
     return [
         *check_new_names(pairs),
         *check_new_accounts(pairs),
+        *_check_holdings(office, update.people),
         # Only `answer` settles the question, so a prompt here would ask it twice.
         *(replace(item.finding, level=Level.WARNING) for item in select_open(office, shared)),
         *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
@@ -324,6 +329,23 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
         *list_findings("correction", Level.NOTE, (item.describe() for item in update.changes)),
         *note_further_corrections(office, update.tasks),
     ]
+
+
+def _check_holdings(office: Office, people: Sequence[Person]) -> Iterator[Finding]:
+    """Check the prices and first days that are new, and warn of a new gap between two members."""
+    stored, today = read_people(office.folder), clock.today(office)
+    known = {person.id: person.member.points for person in stored}
+    for person in people:
+        name, old, new = person.member.name, known.get(person.id, ()), person.member.points
+        prices = {row.price_micro_per_kwh for row in new} - {row.price_micro_per_kwh for row in old}
+        for price in sorted(filter(None, prices)):
+            yield from ask_about_cents(name, price)
+        days = {row.first_day for row in person.member.holdings} - {row.first_day for row in old}
+        for day in sorted(days):
+            yield from check_start(verbatim(name), day, today)
+    gaps = {gap[:3] for gap in find_membership_gaps(stored)}
+    texts = (gap.describe() for gap in find_membership_gaps(people) if gap[:3] not in gaps)
+    yield from list_findings("membership_gap", Level.WARNING, texts)
 
 
 def _list_remarks(update: Update) -> Iterator[Finding]:

@@ -20,6 +20,7 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.member_types import Person
 from gridpact.community.members.directory import person_named, read_people
 from gridpact.community.tariffs.own_windows import merge_windows, parse_own_windows
+from gridpact.community.tariffs.plausibility import check_start
 from gridpact.community.tariffs.prices import cents_text, micro_per_kwh
 from gridpact.community.tariffs.window_notation import check_fit, get_window_prices
 from gridpact.community.trading.own_prices import (
@@ -30,6 +31,7 @@ from gridpact.community.trading.own_prices import (
     read_record,
     sign_records,
 )
+from gridpact.community.value_checks import check_cents
 from gridpact.community.views.trading.default_quotes import DefaultQuotes
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.formatting import get_price_unit
@@ -102,6 +104,8 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
                 _require_usable_windows(office, person, prices)
         prices = history.on(first_day)
         findings = DefaultQuotes(office).check(person, prices)
+        if self.first_day and self._list_keys():
+            findings += check_start(self.title, self.first_day, today)
         keys = self._list_keys() or PRICE_KEYS
         is_deletion = self.first_day and not self._list_keys()
         has_dates = any(_is_dated(stored.list_steps(key)) for key in keys)
@@ -309,6 +313,10 @@ def _require_plausible(office: Office, prices: SupplierPrices, today: date) -> N
     for window in (*prices.retail_windows, *prices.feed_in_windows):
         entered += ((f"{key}_windows", key, p) for key, p in get_window_prices(window).items())
     problems = [
+        Problem(where, doubt, "low_price")
+        for where, _, price in entered
+        if (doubt := check_cents(price))
+    ] or [
         Problem(
             where,
             Message(

@@ -6,12 +6,10 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import TYPE_CHECKING
 
-import msgspec
-
 from gridpact.community.actions.settings.settings_file import (
     SettingsText,
     check_settings,
-    read_settings_text,
+    find_changes,
     save_settings,
 )
 from gridpact.community.actions.types import Action, ActionOutcome, DirectAction, Plan, Session
@@ -21,6 +19,7 @@ from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.mail.password import store_mail_password
+from gridpact.community.members.payee_checks import check_own_account
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.payments.ledger_balances import begin_tracking
@@ -60,9 +59,8 @@ class SaveSettings(Action[list[str], int]):
             findings.append(Finding("earlier_periods_offered", Level.CONFIRM, text))
         if not get_mode(office).check_prices():  # The market's prices have all taxes so far.
             findings += ask_about_retail_vat(office, get_mode(changed).check_prices())
-        texts = read_settings_text(office.folder).text, self.settings.text
-        old, new = (_flatten(msgspec.toml.decode(text)) for text in texts)
-        return Plan([key for key in old | new if old.get(key) != new.get(key)], findings)
+        findings += check_own_account(office.settings.sender, changed.settings.sender)
+        return Plan(list(find_changes(office.folder, self.settings)), findings)
 
     def apply(self, session: Session, preview: list[str]) -> ActionOutcome[int]:
         """Store the settings, and settle the unbilled days that get another price."""
@@ -89,14 +87,6 @@ class SaveSettings(Action[list[str], int]):
             questions = select_open(office, ask_about_price_changes(office))
             findings += [question.finding for question in questions]
         return ActionOutcome(days, summary if keys else Message("Nothing has changed."), findings)
-
-
-def _flatten(table: dict[str, object], prefix: str = "") -> dict[str, object]:
-    values: dict[str, object] = {}
-    for key, value in table.items():
-        is_table = isinstance(value, dict)
-        values |= _flatten(value, f"{prefix}{key}.") if is_table else {prefix + key: value}  # type: ignore[arg-type]
-    return values
 
 
 @dataclass(frozen=True)

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from datetime import date
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
+import msgspec
 import tomlkit
 from tomlkit.items import InlineTable, Item
 
@@ -14,6 +16,7 @@ from gridpact.community.actions.members.registration.editing import plan_refresh
 from gridpact.community.actions.members.registration.update import apply_update
 from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.ledger_days import unsettled_days
+from gridpact.community.members.cells import check_written_year, parse_iban
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.enrolment import plan_enrolment
 from gridpact.community.office import SETTINGS, Office
@@ -21,6 +24,7 @@ from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.settlement import plan_settlement, repriced_days
 from gridpact.community.readings.updates import plan_reports
 from gridpact.community.settings import Settings, read_settings
+from gridpact.community.value_checks import INVALID_IBAN, check_year
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import read_bytes, write_atomically
@@ -107,7 +111,36 @@ def check_settings(office: Office, new: SettingsText) -> Office:
     if settings.parent != office.settings.parent:
         message = Message("Only the server's administrator can change this, in the file itself.")
         raise InputError([Problem("parent", message)])
+    # Reading the file checks less, because every stored file must still open.
+    changes = find_changes(office.folder, new)
+    faults = (Problem(key, fault) for key, v in changes.items() if (fault := _check_value(key, v)))
+    if problems := list(faults):
+        raise InputError(problems)
     return office.with_settings(settings)
+
+
+def find_changes(folder: Path, new: SettingsText) -> dict[str, object]:
+    """Return the changed values of a valid text by their dotted keys; None for a removed one."""
+    texts = read_settings_text(folder).text, new.text
+    old, values = (_flatten(msgspec.toml.decode(text)) for text in texts)
+    return {key: values.get(key) for key in old | values if old.get(key) != values.get(key)}
+
+
+def _flatten(table: dict[str, object], prefix: str = "") -> dict[str, object]:
+    values: dict[str, object] = {}
+    for key, value in table.items():
+        is_table = isinstance(value, dict)
+        values |= _flatten(value, f"{prefix}{key}.") if is_table else {prefix + key: value}  # type: ignore[arg-type]
+    return values
+
+
+def _check_value(key: str, value: object) -> Message | None:
+    if key == "sender.iban" and value:
+        return None if parse_iban(str(value)) else INVALID_IBAN
+    if isinstance(value, date):
+        return check_year(value.year)
+    # The key of a dated value ends with its first day.
+    return None if value is None else check_written_year(key.rpartition(".")[2])
 
 
 def save_settings(

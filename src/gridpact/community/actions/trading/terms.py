@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 from gridpact.community.actions.backups.office_key import unseal_duty_key
 from gridpact.community.actions.governance.voting import enact_due_proposals, submit_proposal
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
-from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.findings import Level, list_findings
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.office import Task
 from gridpact.community.trading.own_price_checks import list_binding_prices
 from gridpact.community.trading.own_prices import sign_records
 from gridpact.community.trading.retail_vat import check_retail_vat
-from gridpact.community.trading.terms import check_new_terms, format_terms, warn_of_low_prices
+from gridpact.community.trading.terms import check_new_terms, format_terms
 from gridpact.community.trading.terms_update import revise_terms
 from gridpact.community.views.questions import apply_answers, ask_about_retail_vat
 from gridpact.core.errors import InputError, Problem
@@ -64,7 +64,6 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
         findings = [
             *check_new_terms(first, replaced, previous, today, office.market),
             *list_findings("later_terms_changed", Level.WARNING, later),
-            *_check_low_prices(revised, replaced),
         ]
         if self.values.keys() & {"retail", "network_fee"}:
             day, retail = date.fromisoformat(first.first_day), first.retail_micro_per_kwh
@@ -127,15 +126,6 @@ def _finish_interrupted_change(office: Office, key: SigningKey) -> None:
     if any(proposal.is_open(office.now_s()) for proposal in proposals):
         enact_due_proposals(office.folder, unlock_with(office.folder / DUTY_KEY))
         office.read()
-
-
-def _check_low_prices(revised: Sequence[MarketTerms], replaced: MarketTerms) -> Iterator[Finding]:
-    """Ask about a new price of energy below one cent. A network fee is often that low."""
-    asked = {*warn_of_low_prices(revised[0], ("retail", "feed_in"))}
-    asked -= {*warn_of_low_prices(replaced)}
-    for text in dict.fromkeys(text for terms in revised for text in warn_of_low_prices(terms)):
-        level = Level.CONFIRM if text in asked else Level.WARNING
-        yield from list_findings("low_price", level, [text])
 
 
 def _warn_of_later_changes(

@@ -13,7 +13,8 @@ from gridpact.community import clock
 from gridpact.community.question_types import Question
 from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.tariffs.plausibility import check_size, check_start
-from gridpact.community.tariffs.prices import GRID_KEYS, GRID_SUBJECTS
+from gridpact.community.tariffs.prices import GRID_KEYS, GRID_SUBJECTS, cents_text, steps_of
+from gridpact.community.value_checks import ask_about_cents
 from gridpact.core.text.translation import Message, verbatim
 
 if TYPE_CHECKING:
@@ -29,12 +30,18 @@ _SUBJECTS = {
     "delivered": Message("Price for producers"),
     **GRID_SUBJECTS,
 }
+_COMPARISON = {
+    "retail": Message("Price at members' own suppliers"),
+    "feed_in": Message("Feed-in tariff"),
+}
+_FEES = ("fees.", "prices.fee_per_month")
 
 
 def ask_about_price_changes(office: Office) -> Iterator[Question]:
     """Yield a question for each implausible change that no invoice has applied yet."""
     unbilled = max(first_unbilled_day(office), office.settings.first_billed_day or date.min)
     today = clock.today(office)
+    yield from ask_about_low_prices(office.settings, unbilled)
     for key, subject, steps in _list_amounts(office.settings):
         if not isinstance(steps, dict):
             continue  # The timeline asks about a changed value without a date, and shows both.
@@ -53,9 +60,30 @@ def ask_about_price_changes(office: Office) -> Iterator[Question]:
             old = new
 
 
+def ask_about_low_prices(settings: Settings, first_day: date = date.min) -> Iterator[Question]:
+    """Yield a question for each price of energy below one cent that applies from a day on."""
+    amounts = (item for item in _list_amounts(settings) if not item[0].startswith(_FEES))
+    comparison = (
+        (f"prices.{name}", subject, getattr(settings.prices, name))
+        for name, subject in _COMPARISON.items()
+    )
+    for key, subject, price in (*amounts, *comparison):
+        steps = steps_of(price)
+        ends = [*(day for day, _ in steps[1:]), date.max]
+        # A market's prices are checked with its terms.
+        applied = {
+            micro
+            for (day, micro), end in zip(steps, ends, strict=False)
+            if end > first_day and settings.has_own_prices(max(day, first_day))
+        }
+        for micro in sorted(applied):
+            for finding in ask_about_cents(subject, micro):
+                yield Question(f"cents:{key}:{cents_text(micro)}", finding)
+
+
 def _can_end(key: str) -> bool:
     """Return whether the value 0 is the ordinary way to end a setting."""
-    return key.startswith(("fees.", "prices.fee_per_month")) or key.endswith(GRID_KEYS)
+    return key.startswith(_FEES) or key.endswith(GRID_KEYS)
 
 
 def _list_amounts(settings: Settings) -> Iterator[tuple[str, Message, float | Steps]]:

@@ -9,7 +9,11 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.database.answers import read_left_items
 from gridpact.community.findings import Finding, Level
+from gridpact.community.ledger_days import energy_of
+from gridpact.community.members.membership_gaps import find_membership_gaps
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.question_types import Question
+from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.readings.inbox import INBOX, UNKNOWN
 from gridpact.community.readings.operator_totals import Contradiction, find_contradictions
 from gridpact.core.text.translation import DayRange, Energy, Message, join_messages
@@ -30,6 +34,26 @@ _NAMES: dict[str, Message] = {
     Quantity.SHARED: Message("Feed-in to the community"),
     Quantity.SURPLUS: Message("Feed-in to the grid"),
 }
+
+
+def ask_about_membership_gaps(office: Office, people: Sequence[Person]) -> Iterator[Question]:
+    """Yield a question for each gap between two memberships that has unbilled readings."""
+    for gap in find_membership_gaps(people):
+        start = max(gap.first_day, first_unbilled_day(office))
+        point_id = ledger_point_id(office, gap.point)
+        days = (day for day in office.entries.list_days("energy") if start <= day <= gap.last_day)
+        energies = (energy_of(office, p.id, day) for day in days for p in (gap.before, gap.after))
+        if any(
+            item.point == point_id and any((*item.taken_wh, *item.given_wh))
+            for energy in filter(None, energies)
+            for item in energy.points
+        ):
+            yield Question(
+                f"gap:{gap.before.id}:{gap.first_day}:{gap.last_day}",
+                Finding("membership_gap", Level.CONFIRM, gap.describe()),
+                member=gap.before.id,
+                first_day=gap.first_day,
+            )
 
 
 def ask_about_totals(office: Office, people: Sequence[Person]) -> Iterator[Question]:

@@ -226,14 +226,14 @@ def test_members_see_nothing_of_other_members_contracts(served):
         ({"share": "12.51"}, "is free on these days"),
         ({"share": "-1"}, "above 0"),
         ({"price": ""}, "Fill in"),
-        ({"price": "0.11"}, "Did you mean 11?"),
+        ({"price": "0.11"}, "Did you mean 11 cents?"),
         ({"price": "0"}, "or choose a gift"),
         ({"pricing": "gift"}, "A gift has no price"),
         ({"buyer": "2"}, "No other member"),
         ({"buyer": "m2"}, "No other member"),
         ({"buyer": "Rosa"}, "No other member"),
         ({"first_day": "2026-11-10"}, "11 November 2026 at the earliest"),
-        ({"last_day": "9999-12-31"}, "too late"),
+        ({"last_day": "9999-12-31"}, "year 9999"),
     ],
 )
 def test_a_wrong_offer_changes_nothing(served, change, error):

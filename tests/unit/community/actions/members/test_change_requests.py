@@ -174,13 +174,16 @@ def test_an_older_table_names_the_approved_changes_that_it_undoes(office, tmp_pa
     assert "change_request_reverted" not in list_codes(office, ImportMembers(table))
 
 
-def test_notice_into_an_invoiced_period_shows_the_correction(office):
+def test_notice_into_an_invoiced_period_shows_the_correction(tmp_path):
+    in_may = f"1;Ada Moser;AT6;Verbrauch;01.05.2026;31.05.2026;{ADA_IBAN};M-1;10.01.2026"
+    office = sepa_office.build_office(tmp_path, f"{TABLE}\n{in_may}")
+    sepa_office.close_month(office, 6)
     action = ApproveChange(run(office, RequestChange("m1", "notice", {"to": "2026-06-29"})))
     august = date(2026, 8, 3)
     assert "change_request_pending" in list_codes(office, ClosePeriod("2026-07"), august)
     assert "correction" in list_codes(office, action)
     run(office, action)
-    assert not get_ada(office).holdings
+    assert [holding.point for holding in get_ada(office).holdings] == ["AT6"]
     assert list_stops(office, RequestChange("m1", "notice", {"to": "2026-07-31"})) == [""]
     # The refund needs an account, although the member has left.
     run(office, ApproveChange(request_bank(office, consent="")))

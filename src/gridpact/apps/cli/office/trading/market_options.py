@@ -262,7 +262,7 @@ def _parse_speed(text: str | None) -> int | None:
 
 def describe_market(genesis: Genesis) -> Iterator[str]:
     """Describe a new market and its terms; nothing if members do not trade."""
-    from gridpact.community.trading.terms import format_terms, join_terms, warn_of_low_prices
+    from gridpact.community.trading.terms import check_low_prices, format_terms, join_terms
 
     market, terms = genesis.markets[0], genesis.terms[0]
     if not terms.has_trading:
@@ -272,7 +272,7 @@ def describe_market(genesis: Genesis) -> Iterator[str]:
     yield f"{market.mechanism} {kind} from {terms.first_day}, in slots of {minutes} min"
     yield f"terms: {join_terms(format_terms(terms))}"
     yield "prices are in cents per kWh"
-    yield from (f"! {warning}" for warning in warn_of_low_prices(terms))
+    yield from (f"! {warning}" for warning in check_low_prices(terms))
     if market.carbon is not None:
         yield f"carbon: {market.carbon.supplier_mg_per_kwh / 1000:g} g of CO2 per kWh from the grid"
 

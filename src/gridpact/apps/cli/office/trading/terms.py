@@ -59,7 +59,7 @@ def terms(
     from gridpact.community.actions.trading.terms import ChangeTerms
     from gridpact.community.office import SETTINGS
     from gridpact.community.trading.retail_vat import check_retail_vat
-    from gridpact.community.trading.terms import warn_of_low_prices
+    from gridpact.community.trading.terms import check_low_prices
     from gridpact.community.views.questions import apply_answers
     from gridpact.node.duty_key import has_duties
 
@@ -88,7 +88,7 @@ def terms(
         typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
     current_s = office.terms.at(office.now_s()).start_s
     coming = (dated for dated in office.terms.terms if dated.start_s >= current_s)
-    for warning in dict.fromkeys(text for dated in coming for text in warn_of_low_prices(dated)):
+    for warning in dict.fromkeys(str(item) for dated in coming for item in check_low_prices(dated)):
         if warning not in map(str, runner.findings if runner else ()):
             typer.echo(f"! {warning}")
     findings = runner.encode_findings() if runner else []

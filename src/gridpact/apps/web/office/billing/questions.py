@@ -41,6 +41,16 @@ _REMEDIES = {
         Message("Review prices"),
         f"{_SETTINGS}/prices",
     ),
+    "low_price": (
+        Message("A price is below one cent"),
+        Message("Review prices"),
+        f"{_SETTINGS}/prices",
+    ),
+    "membership_gap": (
+        Message("Readings belong to no member"),
+        Message("Show members"),
+        "/office/members",
+    ),
     "distant_start": (
         Message("A price or fee begins years ahead"),
         Message("Review prices"),

@@ -17,6 +17,7 @@ from gridpact.apps.web.office.members.applications import APPLICATIONS
 from gridpact.apps.web.office.members.labels import Value, describe_value
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.next_question import lead_to_question
+from gridpact.apps.web.sign_in.auth import require_fresh_sign_in
 from gridpact.community.actions.members.change_requests import (
     ApproveChange,
     RejectChange,
@@ -50,9 +51,12 @@ def show_request(request: WebRequest, number: FromPath[int]) -> Response[Any]:
 @post("/members/changes/{number:int}", sync_to_thread=True)
 def approve_request(request: WebRequest, number: FromPath[int]) -> Response[Any]:
     """Approve a request as it was shown."""
-    path = f"{CHANGES}/{_find_request(request, number).number}"
+    change = _find_request(request, number)
+    path = f"{CHANGES}/{change.number}"
     if not (seen := get_form(request).values.get("digest")):
         return redirect(request, path)
+    if change.kind == "bank":
+        require_fresh_sign_in(request)
     present = lead_to_question(request, partial(report, path=APPLICATIONS))
     return start(request, ApproveChange(number), path, seen, present)
 

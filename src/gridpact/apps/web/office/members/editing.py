@@ -19,6 +19,7 @@ from gridpact.community.actions.members.registration.editing import end_membersh
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.members.fields import format_member
+from gridpact.community.members.requested_values import check_last_day
 from gridpact.community.members.vat_statuses import format_statuses
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
@@ -95,7 +96,9 @@ def preview_ending(request: WebRequest, member_id: FromPath[str]) -> Response[An
     """Preview the edit that ends all of a member's metering points on one day."""
     form, (snapshot, person) = get_form(request), find_member(request, member_id)
     last_day = form.read_date("last_day", required=True)
-    if last_day is None:
+    if last_day and (fault := check_last_day(person.member, last_day, get_context(request).today)):
+        form.reject("last_day", fault)
+    if last_day is None or not form.is_valid:
         return render(request, "office/members/end.html", status=422, person=person, form=form)
     form = _fill_form(snapshot.office, person, end_membership(person, last_day))
     return submit_form(request, _describe_editing(person, form), form)

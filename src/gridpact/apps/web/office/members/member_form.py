@@ -16,6 +16,7 @@ from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members import labels
 from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.office.next_question import lead_to_question
+from gridpact.apps.web.sign_in.auth import guard_bank_accounts
 from gridpact.community.actions.members.registration.editing import Edit, list_buses
 from gridpact.community.actions.types import Action, ActionOutcome
 from gridpact.community.member_types import Person
@@ -117,6 +118,7 @@ def submit_form(request: WebRequest, use: MemberForm, form: Form) -> Response[An
         return render_form(request, use, form)
     if not form.is_valid:
         return render_form(request, use, form)
+    guard_bank_accounts(request, plan.findings)
     preview = build_preview(snapshot.office, plan.preview.update)
     needs_confirmation = preview.needs_confirmation or bool(plan.questions)
     if needs_confirmation and step != "confirm":

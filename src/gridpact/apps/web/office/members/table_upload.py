@@ -20,6 +20,7 @@ from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.office.next_question import lead_to_question
+from gridpact.apps.web.sign_in.auth import guard_bank_accounts
 from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person
@@ -88,6 +89,9 @@ def apply_table(request: WebRequest, key: FromPath[str]) -> Redirect:
         return report(outcome, PATH)
 
     action = ImportMembers(path, _read_choices(request))
+    with suppress(InputError):  # The job reports the same problem.
+        plan = action.plan(community.read().office, get_context(request).today)
+        guard_bank_accounts(request, plan.findings)
     return start(
         request, action, _locate(request, key), version, lead_to_question(request, present)
     )

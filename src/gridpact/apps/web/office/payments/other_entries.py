@@ -19,7 +19,6 @@ from gridpact.community.views.books.records import charges_vat
 from gridpact.community.views.payments.finances import Finances
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
-from gridpact.energy.tables.calendar import FIRST_DATE
 
 if TYPE_CHECKING:
     from datetime import date
@@ -77,8 +76,6 @@ def read_past_day(form: Form, name: str, today: date) -> date:
     day = form.read_date(name, required=True) or today
     if day > today:
         form.reject(name, Message("Enter a date up to {day}.", day=today))
-    elif day < FIRST_DATE:  # a browser reads the year 26 literally, and the journal would keep it
-        form.reject(name, Message("Enter a date such as 2027-01-31."))
     return day
 
 

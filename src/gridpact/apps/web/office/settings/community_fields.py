@@ -27,6 +27,7 @@ from gridpact.community.invoicing.qr_bill import is_qr_iban
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
 from gridpact.community.mail.server import address_of
 from gridpact.community.settings import CO2_MAX, MINIMUM_AMOUNT_MAX, Settings
+from gridpact.community.value_checks import INVALID_IBAN
 from gridpact.core.text.translation import Message, Translator, list_languages
 
 DAYS = Message("days", context="unit")
@@ -91,7 +92,7 @@ _BANK_ACCOUNT = (
         Message("IBAN"),
         Text(
             normalize=_compact(iban),
-            error=Message("This is not a valid IBAN. Copy it from a bank statement."),
+            error=INVALID_IBAN,
         ),
     ),
     Field(

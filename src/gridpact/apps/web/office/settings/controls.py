@@ -10,7 +10,6 @@ from typing import Any, ClassVar, Protocol
 
 from gridpact.apps.web.framework.forms import Form
 from gridpact.core.text.translation import Message, Translator
-from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 Options = Mapping[Any, Message | str]
 """Labels by the values that the settings store."""
@@ -126,10 +125,7 @@ class Day:
 
     def read(self, form: Form, name: str) -> date | None:
         """Return the date, or None if the field is empty."""
-        day = form.read_date(name)
-        if day is not None and not FIRST_DATE <= day <= LAST_DATE:
-            form.reject(name, Message("Enter a date such as 2027-01-31."))
-        return day
+        return form.read_date(name)
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,6 +24,7 @@ from gridpact.apps.web.office.settings.fields import (
     list_fields,
     show_values,
 )
+from gridpact.apps.web.sign_in.auth import guard_bank_accounts
 from gridpact.apps.web.words import language_for
 from gridpact.community.actions.settings.edits import SaveSettings
 from gridpact.community.actions.settings.settings_file import (
@@ -150,6 +151,10 @@ def begin_saving(
         return JobResult(repriced if days else SAVED, findings=outcome.findings)
 
     action = SaveSettings(new, mail_password, mailbox_password)
+    context = get_context(request)
+    guard_bank_accounts(
+        request, action.plan(context.community.read().office, context.today).findings
+    )
     if question := ask_about_warnings(request, action, back):
         return question
     return start(request, action, back, present=lead_to_question(request, present))

@@ -14,15 +14,15 @@ from gridpact.apps.web.framework.errors import list_problems
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import (
-    SESSION,
     RequestContext,
     WebRequest,
     get_context,
 )
 from gridpact.apps.web.office.access_log import log_change
-from gridpact.apps.web.sign_in.auth import HASHING, PASSWORD_RULE, describe_wait
+from gridpact.apps.web.sign_in.auth import HASHING, PASSWORD_RULE, describe_wait, require_account
 from gridpact.community.actions.backups.office_key import decrypt_with_recovery_code, replace_key
 from gridpact.community.actions.backups.records import RECOVERY
+from gridpact.community.actions.backups.unconfirmed_code import discard_code, find_code, keep_code
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.office import KEY
 from gridpact.core.errors import GridpactError, InputError
@@ -50,21 +50,28 @@ async def recover_key(request: WebRequest) -> Response[Any]:
         form.reject("passphrase_again", Message("The two entries differ. Enter both again."))
     if form.is_valid and (old := await _open_key(context, form, code)):
         try:
-            new_code = await sync_to_thread(_replace_key, context, old, passphrase.encode())
+            await sync_to_thread(_replace_key, request, old, passphrase.encode())
         except GridpactError as error:
             form.problems += list_problems(error)
         else:
-            # The code stays in memory, so that a lost response does not lose it.
-            context.site.recovery_codes[request.cookies[SESSION]] = new_code
             return redirect(request, f"/office{PATH}")
     return await sync_to_thread(_render, request, form)
 
 
 @post(f"{PATH}/done", sync_to_thread=True)
 def forget_code(request: WebRequest) -> Response[Any]:
-    """Remove the new code from the server's memory."""
-    get_context(request).site.recovery_codes.pop(request.cookies[SESSION], "")
+    """Delete the new code, which is written down."""
+    if read_new_code(request):
+        discard_code(get_context(request).folder.path)
     return redirect(request, "/office")
+
+
+def read_new_code(request: WebRequest) -> str:
+    """Return the recovery code that the user has yet to write down; "" if there is none."""
+    context = get_context(request)
+    code, jobs = find_code(context.folder.path), context.community.jobs
+    is_own = code is not None and code.account == require_account(request).id
+    return code.open(jobs.require_key()) if code and is_own and jobs.can_write else ""
 
 
 async def _open_key(context: RequestContext, form: Form, code: str) -> SigningKey | None:
@@ -86,15 +93,17 @@ async def _open_key(context: RequestContext, form: Form, code: str) -> SigningKe
     return None
 
 
-def _replace_key(context: RequestContext, old: SigningKey, passphrase: bytes) -> str:
-    """Replace the key and return its recovery code."""
+def _replace_key(request: WebRequest, old: SigningKey, passphrase: bytes) -> None:
+    """Replace the key, and keep its recovery code, so that a lost response does not lose it."""
+    context = get_context(request)
     community, folder = context.community, context.folder.path
     summary = Message("The office's key and passphrase were replaced with the recovery code.")
     # The server's own lock needs the key, and refuses to finish an interrupted replacement.
     with lock_folder(folder), log_change(context, summary):
         code = replace_key(community.source.open_office(), old, passphrase)
-        community.jobs.unlock(unlock(folder / KEY, passphrase))
-    return code
+        key = unlock(folder / KEY, passphrase)
+        keep_code(folder, code, key, require_account(request).id, f"/office{PATH}")
+        community.jobs.unlock(key)
 
 
 def _render(request: WebRequest, form: Form) -> Response[str]:
@@ -104,7 +113,7 @@ def _render(request: WebRequest, form: Form) -> Response[str]:
         "office/settings/recovery.html",
         status=200 if form.is_valid else 422,
         form=form,
-        new_code=context.site.recovery_codes.get(request.cookies[SESSION], ""),
+        new_code=read_new_code(request),
         has_code=(context.folder.path / RECOVERY).is_file(),
         min_length=PASSWORD_LETTERS,
     )

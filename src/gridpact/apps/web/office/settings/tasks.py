@@ -15,6 +15,7 @@ from gridpact.community.actions.backups.schedule import (
     read_last_backup,
     read_schedule,
 )
+from gridpact.community.actions.backups.unconfirmed_code import find_code
 from gridpact.community.backups.restore import read_restore
 from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.demo_guard import is_demo
@@ -77,6 +78,10 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         tasks.append(Task(title, detail, Message("Propose"), path, "network"))
     if is_demo(office.folder):
         return tasks
+    if code := find_code(office.folder):
+        title = Message("The recovery code is not confirmed")
+        detail = Message("Only the person who has created it can see it and write it down.")
+        tasks.append(Task(title, detail, Message("Show the code"), code.page, "shield", "bad"))
     tasks += _list_quote_tasks(snapshot, now.date())
     if not (restore := read_restore(office.folder)).is_reviewed:
         title = restore.title

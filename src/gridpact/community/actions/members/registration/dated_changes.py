@@ -7,7 +7,7 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any
 
 from gridpact.community.member_types import key_of
-from gridpact.community.members.cells import parse_day
+from gridpact.community.members.cells import check_written_year, parse_day
 from gridpact.community.members.fields import GROUP_FROM, PRICE_FROM, VAT_FROM
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -81,5 +81,6 @@ def _split_row(old: Holding, new: Holding, fields: Fields, name: str) -> list[Ho
 def _read_first_day(fields: Fields, name: str) -> date:
     day = parse_day(fields[name]) if fields.get(name) else FIRST_DATE
     if day is None or not FIRST_DATE <= day < LAST_DATE:
-        raise InputError([Problem(name, Message("Enter a date such as 2027-01-31."))])
+        text = check_written_year(fields[name]) or Message("Enter a date such as 2027-01-31.")
+        raise InputError([Problem(name, text)])
     return day

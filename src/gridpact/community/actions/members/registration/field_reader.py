@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 from gridpact.community.actions.members.registration.dated_changes import date_changes
 from gridpact.community.banking.sepa_area import is_outside_sepa
 from gridpact.community.mail.server import address_of
 from gridpact.community.member_types import Holding, Member, key_of
-from gridpact.community.members.cells import parse_bic
+from gridpact.community.members.cells import check_written_year, parse_bic
 from gridpact.community.members.fields import (
     LABELS,
     MEMBER_LABELS,
@@ -20,7 +19,7 @@ from gridpact.community.members.fields import (
     Fields,
     count_points,
 )
-from gridpact.community.members.rows import Row, read_holdings
+from gridpact.community.members.rows import DAY_KEYS, Row, read_holdings
 from gridpact.community.members.sites import (
     CO2_G_PER_KWH_MAX,
     PLANT_KW_MAX,
@@ -36,14 +35,12 @@ from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import LAST_DATE
 from gridpact.energy.tables.problems import ProblemLog
 
-Value = TypeVar("Value")
 Errors = Iterator[tuple[str, Message]]
 REQUIRED = Message("Fill in this field.")
 _DAY = Message("Enter a date such as 2027-01-31.")
 _REFERENCE = r"[A-Za-z0-9 +?:().,'-]+(/[A-Za-z0-9 +?:().,'-]+)*"
 _RULES = {
-    **dict.fromkeys(("from", "to", "signed", "last_used"), _DAY),
-    "iban": Message("This is not a valid IBAN. Compare it with a bank statement."),
+    **dict.fromkeys(DAY_KEYS, _DAY),
     **dict.fromkeys(
         (
             "id",
@@ -80,16 +77,19 @@ class _FieldRow(Row):
 
     problems: list[Problem]
 
-    def read(
-        self, key: str, parse: Callable[[str], Value | None], default: Value, rule: str | Message
-    ) -> Value:
-        """Parse a field. An empty one gives the default; an invalid one is also reported."""
-        value = parse(self.text(key)) if self.text(key) else default
-        if value is None and self.text(key):
-            field = f"{key}-{self.line}" if key in POINT_LABELS else key
-            message = _RULES.get(key, Message("Choose one of the options."))
-            self.problems.append(Problem(field, message))
-        return default if value is None else value
+    def find_fault(self, key: str, value: object) -> Message | None:
+        """Check every year, because an open end is an empty field here."""
+        if key in DAY_KEYS:
+            return check_written_year(self.text(key))
+        return Row.find_fault(self, key, value)
+
+    def reject_cell(self, key: str, fault: Message) -> None:
+        """Report an error at its form field."""
+        self.problems.append(Problem(f"{key}-{self.line}" if key in POINT_LABELS else key, fault))
+
+    def reject_unreadable(self, key: str, rule: str | Message) -> None:
+        """Report a field that cannot be parsed, with the form's advice."""
+        self.reject_cell(key, _RULES.get(key, Message("Choose one of the options.")))
 
     def reject(self, message: str | Message) -> None:
         """Report a missing or early last day at its form field; no other error spans cells."""

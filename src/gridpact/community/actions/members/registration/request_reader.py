@@ -12,11 +12,13 @@ from gridpact.community.members.change_requests import Kind
 from gridpact.community.members.fields import Fields
 from gridpact.community.members.requested_values import (
     KEYS,
+    check_last_day,
     find_last_day,
     is_same_holder,
     read_values,
 )
 from gridpact.community.settings import Settings
+from gridpact.community.value_checks import check_year
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -64,6 +66,9 @@ def _read_last_day(member: Member, text: str, today: date) -> date:
         day = date.fromisoformat(text)
     except ValueError:
         day = date.min
+    else:
+        if fault := check_year(day.year) or check_last_day(member, day, today):
+            raise InputError([Problem("to", fault)])
     if not first <= day <= last:
         message = Message("Enter a day from {first} to {last}.", first=first, last=last)
         raise InputError([Problem("to", message)])

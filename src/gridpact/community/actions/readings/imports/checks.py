@@ -34,6 +34,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("gross_values", Level.CONFIRM, plan.overlaps.questions),
         *list_findings("energy_miscounted", Level.CONFIRM, plan.miscounts),
         *list_findings("longer_intervals", Level.CONFIRM, plan.longer_intervals),
+        *list_findings("membership_gap", Level.CONFIRM, plan.membership_gaps),
         *list_findings("incomplete_days", Level.NOTE, plan.skipped_days),
         *list_findings("marked_values", Level.WARNING, plan.quality),
         *list_findings("allocation_differs", Level.WARNING, [_describe_differences(office, plan)]),

@@ -87,7 +87,7 @@ def examine_files(
     for reason, details in (
         (Reason.FORMAT, unconfirmed),
         (Reason.DOUBT, describe("other_community", "gross_values", "energy_miscounted")),
-        (Reason.DOUBT, describe("longer_intervals")),
+        (Reason.DOUBT, describe("longer_intervals", "membership_gap")),
         (Reason.OUTLIER, describe(*questions - {"unknown_age", "allocation_unbalanced"})),
         (Reason.DOUBT, describe("doubtful_readings")),
         (Reason.GAPS, describe("readings_replaced") if result.may_be_cut_off else []),

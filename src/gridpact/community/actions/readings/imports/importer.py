@@ -80,7 +80,7 @@ from gridpact.community.readings.register_merger import RegisterMerger
 from gridpact.community.readings.register_sums import keep_sums
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
-from gridpact.community.readings.skipped_days import describe_skipped_days
+from gridpact.community.readings.skipped_days import describe_skipped_days, describe_skipped_gaps
 from gridpact.community.readings.updates import (
     Updates,
     add_partial_days,
@@ -277,6 +277,7 @@ class _Planner:
             doubts=warnings,
             miscounts=[*plan.miscounts, *describe_split_intervals(updates.lost_rows)],
             longer_intervals=list(describe_longer_intervals(office, aligned.imported)),
+            membership_gaps=list(describe_skipped_gaps(office, self.people, self.readings)),
             about_files=notes,
             gaps=gaps,
             silent=silent_days(

@@ -111,12 +111,14 @@ class Import(NamedTuple):
     """Questions about members' energy that seems to count twice or not at all."""
     longer_intervals: Sequence[Message] = ()
     """The question about readings that make the intervals of shared days longer."""
+    membership_gaps: Sequence[Message] = ()
+    """Questions about readings that are skipped between two memberships."""
 
     @property
     def left_out(self) -> list[str]:
         """Warnings about skipped or questionable readings."""
         of_files = *self.doubts, *self.miscounts, *self.longer_intervals, *self.overlaps.questions
-        warnings = *of_files, *self.comparison.outliers, *self.shapes
+        warnings = *of_files, *self.membership_gaps, *self.comparison.outliers, *self.shapes
         of_messages = *self.foreign, *self.unknown_age, *self.imbalance
         return list(map(str, (*warnings, *of_messages, *self.repeats, *self.skipped_days)))
 
