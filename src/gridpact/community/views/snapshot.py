@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping
 from copy import copy
 from dataclasses import dataclass, replace
@@ -257,18 +258,27 @@ class CommunitySource:
 
     def _read_marks(self) -> Marks:
         """Return the inode, size and modification time of each file, to detect changes."""
-        periods = sorted((self.folder / DOCUMENTS).glob("*"))  # deliveries are recorded there
-        files = map(self.folder.joinpath, FILES)
-        profiles = sorted(self.folder.glob("*.toml"))
+        # A page checks these many times, and `Path` objects would cost more than the system calls.
+        periods = _list_paths(f"{self.folder}/{DOCUMENTS}")  # deliveries are recorded there
+        files = (f"{self.folder}/{name}" for name in FILES)
+        profiles = _list_paths(str(self.folder), ".toml")
         return tuple(_file_signature(path) for path in (*files, *profiles, *periods))
 
 
 FILES = (SETTINGS, OFFICE_DATABASE, REVISION, DOCUMENTS, FOLDER)
 
 
-def _file_signature(path: Path) -> tuple[int, int, int] | None:
+def _list_paths(folder: str, suffix: str = "") -> list[str]:
     try:
-        status = path.stat()
+        names = os.listdir(folder)  # noqa: PTH208
+    except OSError:
+        return []
+    return [f"{folder}/{name}" for name in sorted(names) if name.endswith(suffix)]
+
+
+def _file_signature(path: str) -> tuple[int, int, int] | None:
+    try:
+        status = os.stat(path)  # noqa: PTH116
     except FileNotFoundError:
         return None
     return status.st_ino, status.st_size, status.st_mtime_ns

@@ -102,6 +102,8 @@ class EnergyReader:
     def __init__(self, context: RequestContext) -> None:
         self._context, self._history, self._member = context, context.folder.history, context.member
         self._settled = self._history.find_span(self._member)
+        # It hides documents that wait for the copy.
+        self._snapshot = context.community.read() if context.folder.community else None
         self._device_days = self._read_device_days()
         days = [*(self._settled or ()), *self._device_days]
         self._span = (min(days), max(days)) if days else None
@@ -203,25 +205,21 @@ class EnergyReader:
         return _Prices(purchase, add_charges(Side.OFFER, slot.sale_price_micro_per_kwh))
 
     def _read_saving(self, period: Period, days: dict[date, Totals]) -> PeriodSaving | None:
-        folder = self._context.folder
-        if folder.community is None:
+        if self._snapshot is None:
             totals = add_totals(days.values())
-            return sum_ledger_saving(totals, is_simulated=not folder.lacks_office)
-        snapshot = self._context.community.read()  # It hides documents that wait for the copy.
-        return sum_office_saving(snapshot, self._member, period.first, period.last, days)
+            return sum_ledger_saving(totals, is_simulated=not self._context.folder.lacks_office)
+        return sum_office_saving(self._snapshot, self._member, period.first, period.last, days)
 
     def _read_cost(self, period: Period, days: dict[date, Totals]) -> PeriodCost:
-        folder = self._context.folder
-        if folder.community is None:
-            return sum_ledger_cost(add_totals(days.values()), is_simulated=not folder.lacks_office)
-        snapshot = self._context.community.read()
-        return sum_office_cost(snapshot, self._member, period.first, period.last, days)
+        if self._snapshot is None:
+            totals = add_totals(days.values())
+            return sum_ledger_cost(totals, is_simulated=not self._context.folder.lacks_office)
+        return sum_office_cost(self._snapshot, self._member, period.first, period.last, days)
 
     def _read_carbon(
         self, days: dict[date, Totals]
     ) -> tuple[Footprint | None, GridSources, int | None, bool]:
-        community = self._context.folder.community
-        factor = read_grid_factor(community.read().office) if community else None
+        factor = read_grid_factor(self._snapshot.office) if self._snapshot else None
         energies = [(day, own.bought_wh, own.grid_import_wh) for day, own in days.items()]
         factors = set(map(factor, days)) if factor else set()
         common = factors.pop() if len(factors) == 1 else None
@@ -233,10 +231,9 @@ class EnergyReader:
             return footprint, sources, common, market.carbon is not None
 
     def _read_ledger(self) -> AbstractContextManager[LedgerView]:
-        folder = self._context.folder
-        if folder.community is None:
-            return folder.read_ledger()
-        return nullcontext(folder.community.read().office.view)
+        if self._snapshot is None:
+            return self._context.folder.read_ledger()
+        return nullcontext(self._snapshot.office.view)
 
 
 def _split(totals: Totals, day: date, length_s: int, prices: _Prices) -> Split:

@@ -52,7 +52,10 @@ def flatten(value, path=()):
 
 
 def read_figures(page):
-    return page.xpath("//*[@id='period']//*[contains(@class, 'value') or @class='num']/text()")
+    """Return the saving, if there is one, and then the period's other figures."""
+    values = "//*[contains(@class, 'value') or @class='num']/text()"
+    totals = page.xpath(f"//*[@id='period-totals']{values}")
+    return page.xpath(f"//*[@id='period']{values}")[len(totals) :] + totals
 
 
 def test_the_figures_of_a_market_differ_only_by_vat(tmp_path):
