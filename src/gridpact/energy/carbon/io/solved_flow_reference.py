@@ -156,7 +156,7 @@ def load_flow_series(
     hours = 1.0 if options.hours is None else options.hours
     parts = fill_intensities(iter([traceable]), stores, intensities, options.hours or 0.0)
     return FlowSeries(
-        traceable.flow.network, stores, hours, False, parts, excluded, grid, coal_units
+        traceable.flow.network, stores, hours, False, parts, excluded, grid, coal_units=coal_units
     )
 
 
