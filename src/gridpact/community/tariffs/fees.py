@@ -78,6 +78,15 @@ class FeeCharge(NamedTuple):
     is_untaxed: bool = False
 
 
+def get_fee_name(one_off_fee: str) -> str:
+    """Return the name of the fee that is billed under a one-off key.
+
+    >>> get_fee_name("entry"), get_fee_name("dues/2027")
+    ('entry', 'dues')
+    """
+    return one_off_fee.partition("/")[0]
+
+
 def charge_whole_months(
     member: Member, amount: float | dict[date, float], text: str, days: Sequence[date]
 ) -> Iterator[FeeCharge]:

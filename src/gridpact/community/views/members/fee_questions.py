@@ -14,7 +14,7 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.question_types import Question
 from gridpact.community.readings.day_prices import first_unbilled_day
-from gridpact.community.tariffs.fees import charge_one_off
+from gridpact.community.tariffs.fees import charge_one_off, get_fee_name
 from gridpact.core.text.translation import Message, Plain, join_messages
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def _ask_about_replaced_fees(facts: BillingFacts) -> Iterator[Question]:
     for member, person in facts.people.items():
         lines = [i for i in facts.one_off_lines.get(Series(member, "invoice"), ()) if i.is_valid]
         billed = list_one_off_fees(lines)
-        gone = {key for key in billed if key.partition("/")[0] not in facts.fees.others}
+        gone = {key for key in billed if get_fee_name(key) not in facts.fees.others}
         for charge, item in product(charge_one_off(person.member, late) if gone else (), lines):
             is_due = charge.price_micro and charge.one_off_fee not in billed
             if is_due and item.line.one_off_fee in gone and item.first_day == charge.day:
