@@ -65,8 +65,8 @@ class TradeLog:
         for start_s in sorted(map(parse_start_s, view.keys(f"slot/{market}/"))):
             slot = view.get(slot_key(market, start_s), SlotState) if start_s > last_s else None
             if slot is not None and slot.phase >= Phase.CLEARED:
-                has_contracts = slot.traded_wh and slot.phase < Phase.FINAL
-                trades[start_s] = list_trades(view, start_s, members) if has_contracts else []
+                is_listed = slot.traded_wh and slot.phase < Phase.FINAL
+                trades[start_s] = list_trades(view, start_s, members) if is_listed else []
         first_s = max(trades, default=0) - REMEMBERED_S
         self._trades = {start_s: own for start_s, own in trades.items() if start_s >= first_s}
 
