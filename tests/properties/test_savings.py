@@ -213,7 +213,8 @@ class Village:
 
 
 def read_saving(page):
-    (value, *_) = lxml.html.fromstring(page.text).xpath("//*[@class='figures']//span[2]")
+    root = lxml.html.fromstring(page.text)
+    (value, *_) = root.xpath("//*[@class='figures'][not(@id='period-totals')]//span[2]")
     cents = int(re.sub(r"\D", "", value.text_content()))
     return -cents if "bad" in value.classes else cents
 
