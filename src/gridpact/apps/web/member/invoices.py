@@ -268,7 +268,7 @@ def _read_details(context: RequestContext, row: InvoiceRow) -> InvoiceDetails:
 def _describe_transfer(snapshot: Snapshot, row: InvoiceRow) -> Transfer | None:
     """Return the bank details and QR code for an invoice's unpaid amount; None if none is due."""
     document, cents = repair_bics(row.document), row.state.transfer_cents
-    if not cents or document.rehearsal:
+    if not cents:
         return None
     if not any((snapshot.office.folder / DOCUMENTS).glob(f"[!.]*/{document.number}.pdf")):
         return None  # Its issue is unfinished.
