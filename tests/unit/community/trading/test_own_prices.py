@@ -12,7 +12,7 @@ import pytest
 from tests.support import community_folder
 from tests.support.node_runs import at, wait_until
 from tests.support.sepa_office import configure
-from tests.support.trading_community import TABLE, day, found, run
+from tests.support.trading_community import TABLE, admit, day, found, init, run
 from tests.support.two_seats import STANDBY, found_stepped_consortium, sign_as
 from tests.unit.apps.cli.small_run import call
 
@@ -271,7 +271,8 @@ def test_a_record_never_lets_a_member_pay_more_than_it_entered(folder):
 
 def test_windows_are_kept_checked_and_erased(tmp_path):
     table = TABLE + f"Eva Lang;{community_folder.BEN[:-1]}9;Verbrauch;01.01.2099;;\n"
-    folder = found(tmp_path, "auction", *OWN, table=table).folder
+    folder = init(tmp_path, "auction", *OWN)
+    admit(folder, table, "--accept", "distant_start")
     enter(folder, "m4", "--retail", 28)
     assert enter(folder, "m4", "--retail-windows", "22:00-06:00 19,5")["retail_micro_per_kwh"]
     printed = enter(folder, "m4", "--feed-in-windows", "10:00-16:00 sat-sun 2")

@@ -42,7 +42,7 @@ def test_both_changes_of_the_clocks_bill_the_right_windows(tmp_path, changing, h
     start_s = int(datetime.combine(changing, datetime.min.time(), zone).timestamp())
     times = [datetime.fromtimestamp(start_s + 3_600 * hour, zone) for hour in range(hours)]
     # Neighbouring hours have different energies, so a window that is an hour off changes the bill.
-    energies_kwh = {at.isoformat(): 1 + 7 * at.hour % 11 for at in times}
+    energies_kwh = {at.isoformat(): 1 + 7 * at.hour % 9 for at in times}
     rows = [f"{time};{kwh},000;{kwh},000;0,000" for time, kwh in energies_kwh.items()]
     path = tmp_path / "day.csv"
     path.write_text("\n".join([f"Zeit;{ADA};{SUN};{BEN}", *rows, ""]), "utf-8")

@@ -100,7 +100,8 @@ def test_every_front_end_shows_the_same_summary(mode, request, tmp_path):
     figure = f"You {label} {unsigned} after"
     with browse(folder, member) as client:
         assert figure in words_of(client.get("/me?period=month&day=2026-11-30"))
-        assert owed in words_of(client.get("/me"))
+        # A rehearsal's overview asks for no payment.
+        assert (owed in words_of(client.get("/me"))) != Office.open(folder).is_rehearsal
         text = words_of(client.get("/me/invoices"))
         assert all(part in text for part in (owed, paid, figure, "41.5 ct/kWh"))
     with clicking(folder) as office:
