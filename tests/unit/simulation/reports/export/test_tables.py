@@ -37,6 +37,7 @@ def test_json_has_the_agreed_keys(trading_run: RunResult) -> None:
         "seed": 7,
         "market": "auction",
         "engine": "embedded",
+        "consensus": None,
         "days": 1,
         "slots": 2,
         "participants": 2,
