@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from pypdf import PdfReader
 from tests.support import trading_invoices
-from tests.support.community_folder import BEN, day_file, join, new_office, take
+from tests.support.community_folder import ADA, BEN, day_file, join, new_office, take
 from tests.support.sales_market import market
 from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.cli.small_run import call
@@ -28,6 +28,7 @@ from tests.unit.community.actions.corrections.test_past_periods import (
 )
 
 from gridpact import Community
+from gridpact.apps.web.data.period_saving import sum_office_cost, sum_office_saving
 from gridpact.community.actions.billing.documents import CancelDocument
 from gridpact.community.actions.corrections.manual_rows import AddManualRow
 from gridpact.community.actions.corrections.past_periods import CorrectPeriod
@@ -65,6 +66,20 @@ def estimate(folder: Path, members=("m1", "m2")):
     with closing(History(ledger, partial(read_ledger, ledger), source, is_demo=False)) as history:
         money = source.read().money
         return [money.estimate_saving(m, history.list_days(m, *MONTH)).cents for m in members]
+
+
+def test_a_year_counts_a_tenants_days_once_if_a_later_invoice_bills_them(books):
+    rows = f"Ada;{ADA};Verbrauch;29.11.2026;29.11.2026\nBen;{ADA};Verbrauch;30.11.2026;30.11.2026"
+    join(books.office, write_table(rows))
+    total_cents = books.close(DECEMBER)["Ben", "invoice"]
+    year = date(2026, 1, 1), date(2026, 12, 31)
+    source, ledger = CommunitySource(books.folder), books.folder / LEDGER
+    with closing(History(ledger, partial(read_ledger, ledger), source, is_demo=False)) as history:
+        days, snapshot = history.list_days("m3", *year), source.read()
+        assert days
+        assert sum_office_cost(snapshot, "m3", *year, days).cents == total_cents
+        saving = sum_office_saving(snapshot, "m3", *year, days)
+    assert saving.cents == summarize(books.folder, "m3").saved_cents
 
 
 @pytest.mark.parametrize("mode", ["sharing", "trading", "contracts"])

@@ -50,7 +50,7 @@ def sum_office_cost(
 ) -> PeriodCost:
     """Add the totals of a member's documents within a range to the amounts of its other days."""
     invoiced = snapshot.money.sum_saving(member, first, last)
-    others = _select_uninvoiced(days, invoiced)
+    others = snapshot.money.select_uninvoiced(member, first, last, days)
     basis = Message("without fees and VAT")
     if invoiced.periods:
         basis = Message("partly without fees and VAT") if others else Message("as invoiced")
@@ -63,21 +63,13 @@ def sum_ledger_cost(totals: Totals, *, is_simulated: bool) -> PeriodCost:
     return PeriodCost(round_cents(-totals.balance_nano), basis)
 
 
-def _select_uninvoiced(days: Mapping[date, Totals], invoiced: Saving) -> dict[date, Totals]:
-    return {
-        day: totals
-        for day, totals in days.items()
-        if not any(start <= day <= end for start, end in invoiced.periods)
-    }
-
-
 def sum_office_saving(
     snapshot: Snapshot, member: str, first: date, last: date, days: Mapping[date, Totals]
 ) -> PeriodSaving:
     """Add the saving on a member's documents within a range to that of its other days."""
     money = snapshot.money
     invoiced = money.sum_saving(member, first, last)
-    others = _select_uninvoiced(days, invoiced)
+    others = money.select_uninvoiced(member, first, last, days)
     estimate = money.estimate_saving(member, others)
     # A document's saving is after its penalties, whereas an estimate covers only the energy.
     penalty_cents = round_cents(add_totals(others.values()).penalty_nano)

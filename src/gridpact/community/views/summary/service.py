@@ -198,6 +198,23 @@ class MoneyView:
         days = list_days(member, first, date.max)
         return _sum_days(days) if days else None
 
+    def select_uninvoiced(
+        self, member: str, first: date, last: date, days: Mapping[date, Totals]
+    ) -> dict[date, Totals]:
+        """Return the days of a range that none of a member's documents within it has billed."""
+        # A tenant's first document also bills the days of earlier periods, in which it had none.
+        billed = {
+            (item.first_day, item.last_day)
+            for document, is_sale in self._documents.get(member, ())
+            if first <= document.first_day and document.last_day <= last
+            for item in (document, *self._compare(member, document, is_sale)[1])
+        }
+        return {
+            day: totals
+            for day, totals in days.items()
+            if not any(start <= day <= end for start, end in billed)
+        }
+
     def sum_cost(self, member: str, first: date, last: date, others: Mapping[date, Totals]) -> int:
         """Return the cents that a range costs a member; negative for earnings.
 
