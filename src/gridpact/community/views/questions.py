@@ -145,11 +145,19 @@ def ask_about_retail_vat(office: Office, findings: Iterable[Finding]) -> Iterato
 def ask_before_first_vat(office: Office, findings: Iterable[Finding]) -> Iterator[Finding]:
     """Apply the answers, and ask about the retail price unless the last invoices had VAT too."""
     # VAT that was entered in `community.toml` has passed no action that could ask.
+    for finding in ask_about_retail_vat(office, findings):
+        is_open = finding.code == "retail_without_vat" and finding.level is Level.CONFIRM
+        if is_open and _had_vat(office):
+            yield Finding("retail_without_vat", Level.WARNING, finding.message)
+        else:
+            yield finding
+
+
+def _had_vat(office: Office) -> bool:
     period = max(office.issued_periods(), key=office.settings.days_of, default="")
     bills = read_closed_bills(office).get(period, ())
     invoices = (item for bill in bills for item in bill.documents if item.kind == "invoice")
-    had_vat = any(line.vat.rate_permille for item in invoices for line in item.lines)
-    return (apply_answers if had_vat else ask_about_retail_vat)(office, findings)
+    return any(line.vat.rate_permille for item in invoices for line in item.lines)
 
 
 def _ask_about_lasting_warnings(office: Office) -> Iterator[Question]:
