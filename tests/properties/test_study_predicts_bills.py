@@ -27,9 +27,9 @@ from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.ledger.settlement import NO_BILL, add_lines
 from gridpact.markets.bilateral.terms import SignedTerms, contract_id
 from gridpact.node import SimulatedKeys
+from gridpact.node.client.submitter import Submitter
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.genesis import genesis_of
-from gridpact.simulation.runner.outbox import Outbox
 
 
 def draw_scenario(folder, market, seed, version):
@@ -48,13 +48,13 @@ def draw_scenario(folder, market, seed, version):
 def run_and_record(scenario, folder, monkeypatch):
     """Return a study's result and all its transactions, in batches."""
     batches = []
-    submit = Outbox.submit
+    submit = Submitter.submit  # It also gets the transactions that the outbox has held back.
 
     async def record(outbox, written, position=None):
         batches.append(written)
         return await submit(outbox, written, position)
 
-    monkeypatch.setattr(Outbox, "submit", record)
+    monkeypatch.setattr(Submitter, "submit", record)
     return run_scenario(scenario, folder, engine="memory"), batches
 
 

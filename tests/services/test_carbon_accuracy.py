@@ -25,7 +25,8 @@ def test_a_validator_with_wrong_carbon_results_loses_its_seat(tmp_path: Path) ->
         grid["connections"][-1] = ["main"] * 4
         path.write_text(json.dumps(grid))
 
-    scenario = replace(traced(tmp_path), first_day=date(2024, 3, 6), days=2, slot_length_s=21_600)
+    # An election follows a number of blocks, so the days need enough slots.
+    scenario = replace(traced(tmp_path), first_day=date(2024, 3, 6), days=2, slot_length_s=7_200)
     # The other validators agree with the grid operator only if they read the fuel too.
     *others, last = scenario.members
     scenario = replace(scenario, members=(*others, replace(last, plant=Plant("gas"))))
