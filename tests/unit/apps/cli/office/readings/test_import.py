@@ -101,7 +101,7 @@ def ambiguous_file(folder, day):
     """Write a file whose numbers are plausible both in Wh and in kWh."""
     path = folder / f"{day}.csv"
     # With a base load, either unit would be a constant factor, from which no format is confirmed.
-    rows = [f"{day} {hour:02}:00;{16 * (hour >= 6)};{2 * (8 <= hour < 16)}" for hour in range(24)]
+    rows = [f"{day} {hour:02}:00;{32 * (hour >= 15)};{2 * (8 <= hour < 16)}" for hour in range(24)]
     path.write_text("\n".join([f"time;{ADA};{SUN}", *rows]) + "\n", encoding="utf-8")
     return path
 
