@@ -107,7 +107,7 @@ def test_a_traded_month_raises_no_notice(tmp_path, monkeypatch):
     partners = found_witnessed(tmp_path, witness="")
     configure(partners, {})
     partners.finish_november()
-    run("community", "close", partners.office, "2026-11")
+    run("community", "close", partners.office, "2026-11", "--accept", "retail_without_vat")
     monkeypatch.setattr(Office, "is_rehearsal", False)  # A rehearsal writes no bank files.
     assert pay(partners, 12)
     require_all_explained(partners)
