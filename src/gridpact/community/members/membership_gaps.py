@@ -47,7 +47,8 @@ def find_membership_gaps(people: Iterable[Person]) -> Iterator[MembershipGap]:
     for rows in holders.values():
         rows.sort(key=lambda row: row[0].first_day)
         for (old, before), (new, after) in pairwise(rows):
-            if new.first_day - old.last_day > day:
+            # A member's own pause is stated in two rows on purpose.
+            if new.first_day - old.last_day > day and before.id != after.id:
                 yield MembershipGap(
                     new.point, old.last_day + day, new.first_day - day, before, after
                 )
