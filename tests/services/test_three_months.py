@@ -261,6 +261,8 @@ def change_iban(community, member, treasurer):
     treasurer.open_link(f"{community.address}/office/members/applications")
     treasurer.click("Review")
     treasurer.click("Approve")
+    treasurer.sign_in()  # A new bank account needs a recent sign-in.
+    treasurer.click("Approve")
 
 
 def list_amendments(debits):

@@ -56,7 +56,16 @@ def test_the_first_status_needs_no_vote_and_no_approval(tmp_path):
     approve_by_partners(folder, 1)
     configure(folder, {VAT: "standard", ("sender", "vat_id"): "ATU12345675"})
     assert list_levels(folder) == {"vat_declared": "note"}
-    run("community", "close", folder, PERIOD, "--accept", "first_day_missing")
+    run(
+        "community",
+        "close",
+        folder,
+        PERIOD,
+        "--accept",
+        "first_day_missing",
+        "--accept",
+        "retail_without_vat",
+    )
     assert get_vat(Office.open(folder).view).rates == [VatRate("", "standard", 200)]
     assert "1 change notice" in run("community", "status", folder)
 
@@ -75,7 +84,16 @@ def test_nothing_is_billed_at_another_status_before_the_vote(tmp_path):
     run("validator", "proposal", "new", folder, "--vat")
     assert list_stops(ClosePeriod(PERIOD), folder) == ["vat_not_agreed"]
     approve_by_partners(folder, 1)
-    run("community", "close", folder, PERIOD, "--accept", "setting_adopted")
+    run(
+        "community",
+        "close",
+        folder,
+        PERIOD,
+        "--accept",
+        "setting_adopted",
+        "--accept",
+        "retail_without_vat",
+    )
     assert list_documents(folder, "m1")[-1].lines[0].vat.rate_permille == 200
 
 

@@ -93,7 +93,17 @@ def test_a_shared_day_has_a_bounded_price_and_the_audit_names_its_absurd_reading
     header, *rows = path.read_text("utf-8").splitlines()
     rows = [re.sub(r";([12]),000", rf";\g<1>0000{n % 7},5", row) for n, row in enumerate(rows)]
     path.write_text("\n".join([header, *rows]), "utf-8")
-    run("community", "import", folder, path, "--set", "unit=kwh", "--set", "highest_w=900000000")
+    run(
+        "community",
+        "import",
+        folder,
+        path,
+        "--set",
+        "unit=kwh",
+        "--set",
+        "highest_w=900000000",
+        "--accept=unusual_amount",
+    )
     office, dear = Office.open(folder), SettleDay(MARKET, str(DAY), PERIOD, 10**7, 10**7, 0, 0)
     with pytest.raises(InputError, match="price out of band"):
         office.write([Task(Kind.SETTLE_DAY, dear, None, "day")], unlock_with(folder / KEY))
