@@ -203,12 +203,12 @@ class MoneyView:
     ) -> dict[date, Totals]:
         """Return the days of a range that none of a member's documents within it has billed."""
         # A tenant's first document also bills the days of earlier periods, in which it had none.
-        billed = {
-            (item.first_day, item.last_day)
-            for document, is_sale in self._documents.get(member, ())
-            if first <= document.first_day and document.last_day <= last
-            for item in (document, *self._compare(member, document, is_sale)[1])
-        }
+        billed: set[tuple[date, date]] = set()
+        for document, is_sale in self._documents.get(member, ()):
+            if first <= document.first_day and document.last_day <= last:
+                _, supplies = self._compare(member, document, is_sale)
+                billed.add((document.first_day, document.last_day))
+                billed.update((supply.first_day, supply.last_day) for supply in supplies)
         return {
             day: totals
             for day, totals in days.items()
