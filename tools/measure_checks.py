@@ -12,6 +12,7 @@ import csv
 import sys
 from collections import Counter
 from datetime import date, timedelta
+from itertools import combinations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -33,6 +34,7 @@ from gridpact.community.readings.amounts import (
 from gridpact.community.readings.day_parts import compare_part, select_scaled
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.suspect_hours import find_suspect_hours, summarize_days
+from gridpact.community.readings.swapped_meters import find_swapped_meters
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator
@@ -228,6 +230,24 @@ def check_parts(
             )
 
 
+def print_swaps(community: Community) -> None:
+    """Print how often a month of households without plants is asked, with and without a swap."""
+    names = [name for name in community.meters if name.startswith("load")]
+    members = [community.members[name] for name in names]
+    true, swapped = [], []
+    for first in range(MONTH, community.days - MONTH + 1, MONTH):
+        new = community.select(first, first + MONTH, names)
+        stored = community.select(first - HISTORY_DAYS, first, names)
+        true.append(any(find_swapped_meters(members, new, stored)))
+        for pair in combinations(names, 2):
+            left, right = ((point_id(name), CONSUMPTION) for name in pair)
+            faulty = new | {left: new[right], right: new[left]}
+            own = [community.members[name] for name in pair]
+            swapped.append(any(find_swapped_meters(own, faulty, stored)))
+    if true:
+        print(f"Asked: {sum(true)} of {len(true)} true months, {np.mean(swapped):.0%} of swaps")
+
+
 def ask_whole_day(community: Community, name: str, side: int, wh: IntArray, number: int) -> bool:
     """Return whether a file with this complete day of one meter raises a question."""
     day, series = FIRST + timedelta(number), (point_id(name), side)
@@ -315,6 +335,8 @@ def main(paths: list[str]) -> None:
         shares = (r[label, True] / max(r[label, True] + r[label, False], 1) for r in results)
         print(f"{label:26}", *(f"{share:17.1%}" for share in shares))
     print_parts(communities.values())
+    for community in communities.values():
+        print_swaps(community)
 
 
 if __name__ == "__main__":

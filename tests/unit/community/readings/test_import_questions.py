@@ -154,6 +154,26 @@ def test_a_complete_day_on_which_a_car_charges_is_no_factor(week, tmp_path):
     assert energy_of(Office.open(week), "m1", FIRST + timedelta(7))
 
 
+@pytest.mark.parametrize(
+    ("factors", "is_swapped"),
+    [((2.2, 1), True), ((1, 2.2), False), ((2.2, 2.2), False), ((1, 1), False)],
+)
+def test_two_meters_with_each_others_consumption_stop_their_import(tmp_path, factors, is_swapped):
+    table = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nBen Kern;{BEN};Verbrauch\n"
+    folder = copy_office(new_office, tmp_path, table).folder
+
+    def import_week(week, ada, ben):
+        columns = {ADA: [ada * wh for wh in LOAD], BEN: [ben * wh for wh in LOAD[::-1]]}
+        return ImportReadings([write(tmp_path, columns, range(7 * week, 7 * week + 7))])
+
+    Community(folder).apply(import_week(0, 1, 2.2))
+    if is_swapped:
+        apply_after_stop(folder, import_week(1, *factors), "unusual_amount")
+    else:
+        Community(folder).apply(import_week(1, *factors))
+    assert energy_of(Office.open(folder), "m1", FIRST + timedelta(13))
+
+
 def test_an_accepted_part_of_a_day_is_not_asked_again(week, tmp_path):
     faulty = cut(write(tmp_path, {ADA: [4 * wh for wh in LOAD]}, [7]), 0, 48)
     apply_after_stop(week, ImportReadings([faulty]), "constant_factor")

@@ -81,6 +81,7 @@ from gridpact.community.readings.register_sums import keep_sums
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.skipped_days import describe_skipped_days, describe_skipped_gaps
+from gridpact.community.readings.swapped_meters import find_swapped_meters
 from gridpact.community.readings.updates import (
     Updates,
     add_partial_days,
@@ -342,6 +343,7 @@ class _Planner:
         has_tables = not all(file_format.delivery for file_format in plan.formats)
         replacements = describe_replacements(office, self.people, energies, updates.replaced_parts)
         comparison = compare_amounts(self.members, totals, history)
+        comparison.outliers.extend(find_swapped_meters(self.members, totals, history))
         sites = get_mode(office).read_sites(self.people)
         for person in self.people:
             if (site := sites[person.id]).plant_w:
