@@ -82,6 +82,10 @@ class PlainReplica:
         """All known blocks by digest."""
         self._tip = NOTHING
         """Digest of the tip of the best chain."""
+        self._uncommitted: list[bytes] = []
+        """Digests of the best chain's uncommitted blocks, from its tip."""
+        self._in_flight: set[bytes] = set()
+        """Payloads of these blocks."""
         self._slot = 0
         """The slot in which this delegate expects the next block."""
         self._decided: list[bytes] = []
@@ -200,12 +204,11 @@ class PlainReplica:
     def _extends_parent(self, block: Block) -> bool:
         """Return whether a block validly extends its parent."""
         parent = self._blocks.get(block.parent, START)[0]
-        is_new = block.payload not in self._committed_payloads | self._payloads(block.parent)
-        return (
-            block.height == parent.height + 1
-            and block.slot > parent.slot
-            and (is_new or not block.payload)
+        is_repeated = bool(block.payload) and (
+            block.payload in self._committed_payloads
+            or block.payload in self._payloads(self._walk_uncommitted(block.parent))
         )
+        return block.height == parent.height + 1 and block.slot > parent.slot and not is_repeated
 
     def _walk_uncommitted(self, digest: bytes) -> Iterator[bytes]:
         """Yield the digests of a chain's uncommitted blocks, starting from its tip."""
@@ -213,11 +216,9 @@ class PlainReplica:
             yield digest
             digest = self._blocks[digest][0].parent
 
-    def _payloads(self, digest: bytes) -> set[bytes]:
-        """Return the payloads in a chain's uncommitted blocks."""
-        return {
-            self._blocks[ancestor][0].payload for ancestor in self._walk_uncommitted(digest)
-        } - {b""}
+    def _payloads(self, digests: Iterable[bytes]) -> set[bytes]:
+        """Return the payloads of some blocks."""
+        return {self._blocks[digest][0].payload for digest in digests} - {b""}
 
     def _persist(self, signed: Signed) -> None:
         self._token += 1
@@ -229,7 +230,8 @@ class PlainReplica:
         self._blocks[digest] = signed
         if block.height <= self.height:
             return
-        chain = list(self._walk_uncommitted(digest))
+        is_next = block.parent == self._tip
+        chain = [digest, *self._uncommitted] if is_next else list(self._walk_uncommitted(digest))
         last = self._decided[-1] if self._decided else NOTHING
         # A committed block is never reverted, however long the competing chain is.
         if self._blocks[chain[-1]][0].parent != last:
@@ -238,6 +240,8 @@ class PlainReplica:
         if self._waits:
             self._waits = False
             self._effects.append(CancelTimer(SLOT))
+        self._uncommitted = chain[: self.depth]
+        self._in_flight = self._payloads(self._uncommitted)
         # `chain` starts at the tip, so these are the blocks with at least `depth` successors.
         for confirmed in reversed(chain[self.depth :]):
             payload = self._blocks[confirmed][0].payload
@@ -252,12 +256,12 @@ class PlainReplica:
 
     def _chain_above(self, height: int) -> list[bytes]:
         """Return the digests of the best chain's blocks above a height, in order."""
-        return [*self._decided[height:], *reversed(list(self._walk_uncommitted(self._tip)))]
+        return [*self._decided[height:], *reversed(self._uncommitted)]
 
     def _propose_or_wait(self) -> None:
         """While payloads are uncommitted, propose in this delegate's slot or wait on a timer."""
         while True:
-            in_flight = self._payloads(self._tip)
+            in_flight = self._in_flight
             payload = next((pending for pending in self._pool if pending not in in_flight), b"")
             if not payload and not in_flight:
                 return
