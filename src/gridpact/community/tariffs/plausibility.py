@@ -1,7 +1,8 @@
-"""Checks for typing mistakes in a new price, fee or other numeric term, and in its first day."""
+"""Checks for typing mistakes in a new price, fee or other numeric term, and in its days."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
@@ -52,3 +53,14 @@ def check_start(subject: Message, first_day: date, *known_days: date) -> Iterato
             day=first_day,
         )
         yield Finding("distant_start", Level.CONFIRM, text)
+
+
+def check_end(subject: Message, last_day: date, *known_days: date) -> Iterator[Finding]:
+    """Ask about a last day that is years after all known days, as `check_start` does."""
+    text = Message(
+        "{subject}: the last day, {day}, is more than two years ahead. Check the year.",
+        subject=subject,
+        day=last_day,
+    )
+    for finding in check_start(subject, last_day, *known_days):
+        yield replace(finding, message=text)

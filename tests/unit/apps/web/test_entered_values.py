@@ -31,10 +31,12 @@ from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.sign_in.auth import FRESH_S
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.members.change_requests import RequestChange
-from gridpact.community.actions.members.edits import ImportMembers
+from gridpact.community.actions.members.edits import EditMember, ImportMembers
 from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.members.applications import set_accepting
 from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
+from gridpact.community.members.sites import Site
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.value_checks import INVALID_IBAN, check_cents, check_year
 from gridpact.community.views.questions import list_questions
@@ -262,6 +264,46 @@ def test_a_membership_cannot_end_before_it_began(tmp_path):
         switch_member(client, "m3")
         assert send(client, "/me/details/notice", {"to": "2026-11-15"}).status_code == 422
         assert send(client, "/me/details/notice", {"to": "2026-11-16"}).status_code == 200
+
+
+def plan_edit(folder, fields):
+    stored = format_member(read_people(folder)[0].member, Site())
+    return Community(folder).plan(EditMember(stored | fields, "m1"))
+
+
+def test_a_distant_last_day_is_a_question_in_every_front_end(own):
+    people, day = read_people(own), "2062-11-15"
+    (question,) = plan_edit(own, {"to-0": day}).questions
+    assert question.code == "distant_start"
+    table = own.parent / "table.csv"
+    rows = f"Ada Moser;{ADA};Verbrauch;{day}\n{SUNS.strip().rpartition(';')[0]};\n"
+    table.write_text(f"Name;Zählpunkt;Richtung;bis\n{rows}", "utf-8")
+    with clicking(own) as client:
+        pages = [
+            send(client, "/office/members/m1/end", {"last_day": day}),
+            send(client, "/office/members/m1/edit", {"to-0": day}),
+            send_files(client, "/office/members", table),
+        ]
+        assert all('data-finding="distant_start"' in page.text for page in pages)
+        switch_member(client, "m1")
+        assert send(client, "/me/details/notice", {"to": day}).status_code == 422
+    assert "distant_start" in run("members", own, table)
+    assert read_people(own) == people
+    apply_after_stop(own, ImportMembers(table), "distant_start")
+    assert not plan_edit(own, {"town": "Wels"}).questions
+
+
+@pytest.mark.parametrize(
+    ("fields", "count"),
+    [
+        ({"to-0": "2028-11-15"}, 0),
+        ({"to-0": "2099-12-31"}, 0),
+        ({"price-0": "9", "price_from-0": "2062-01-01"}, 1),
+    ],
+)
+def test_a_near_end_an_open_end_and_a_continued_row_add_no_question(own, fields, count):
+    codes = [finding.code for finding in plan_edit(own, fields).findings]
+    assert codes.count("distant_start") == count
 
 
 def test_only_a_bank_account_needs_a_recent_sign_in(own):

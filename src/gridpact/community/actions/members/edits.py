@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from gridpact.community import clock
 from gridpact.community.actions.billing.accepted_timeline import accept_values
 from gridpact.community.actions.billing.changed_amounts import note_further_corrections
 from gridpact.community.actions.members.erasure import Erasure, forget
@@ -27,6 +27,7 @@ from gridpact.community.actions.types import (
 from gridpact.community.banking.sepa_rules import explain_reused_reference
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.doubtful_columns import save_doubtful_columns
+from gridpact.community.eda.events import OPEN_END
 from gridpact.community.facts.timeline import list_undated_entries
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.member_types import Person
@@ -47,7 +48,7 @@ from gridpact.community.members.membership_gaps import find_membership_gaps
 from gridpact.community.members.payee_checks import check_new_accounts, check_new_names
 from gridpact.community.members.rows import VALUE_GUESSED
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.tariffs.plausibility import check_start
+from gridpact.community.tariffs.plausibility import check_end, check_start
 from gridpact.community.value_checks import ask_about_cents
 from gridpact.community.views.backups.office_copy import list_unerased_folders
 from gridpact.community.views.corrections.questions import list_timeline_questions
@@ -65,6 +66,7 @@ if TYPE_CHECKING:
     from datetime import date
     from pathlib import Path
 
+    from gridpact.community.member_types import Member
     from gridpact.community.office import Office
 
 
@@ -108,7 +110,8 @@ class ImportMembers(Action[Update, None]):
             if key_changes(office, [person])
         )
         keys = list_findings("key_change_continued", Level.NOTE, texts)
-        findings = [*reverted, *_check_table(office, update), *_check_update(office, update), *keys]
+        findings = [*reverted, *_check_table(office, update)]
+        findings += [*_check_update(office, update, today), *keys]
         return Plan(update, findings, digest)
 
     def apply(self, session: Session, preview: Update) -> ActionOutcome[None]:
@@ -158,7 +161,7 @@ class EditMember(Action[Edit, Person]):
                     "your change."
                 )
                 raise InputError([Problem("", text)])
-        return Plan(edit, _check_update(office, edit.update), member=edit.person.id)
+        return Plan(edit, _check_update(office, edit.update, today), member=edit.person.id)
 
     def apply(self, session: Session, preview: Edit) -> ActionOutcome[Person]:
         """Store the member."""
@@ -196,7 +199,7 @@ class ApproveApplication(Action[Edit, Person]):
         if (application := find_application(office.folder, self.number)) is None:
             raise InputError([Problem("", Message("This application no longer exists."))])
         edit = plan_approval(office, application, self.fields)
-        return Plan(edit, _check_update(office, edit.update), member=edit.person.id)
+        return Plan(edit, _check_update(office, edit.update, today), member=edit.person.id)
 
     def apply(self, session: Session, preview: Edit) -> ActionOutcome[Person]:
         """Register the member."""
@@ -310,14 +313,16 @@ def _check_table(office: Office, update: Update) -> list[Finding]:
     ]
 
 
-def _check_update(office: Office, update: Update) -> list[Finding]:
-    stored = {person.id: person.member for person in read_people(office.folder)}
+def _check_update(office: Office, update: Update, today: date) -> list[Finding]:
+    known = read_people(office.folder)
+    stored = {person.id: person.member for person in known}
     pairs = [(stored[item.id], item.member) for item in update.people if item.id in stored]
-    shared = ask_about_shared_ibans(office, update.people, read_people(office.folder))
+    shared = ask_about_shared_ibans(office, update.people, known)
     return [
         *check_new_names(pairs),
         *check_new_accounts(pairs),
-        *_check_holdings(office, update.people),
+        *_check_holdings(stored, update.people, today),
+        *list_findings("membership_gap", Level.WARNING, _describe_new_gaps(known, update.people)),
         # Only `answer` settles the question, so a prompt here would ask it twice.
         *(replace(item.finding, level=Level.WARNING) for item in select_open(office, shared)),
         *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
@@ -331,21 +336,31 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
     ]
 
 
-def _check_holdings(office: Office, people: Sequence[Person]) -> Iterator[Finding]:
-    """Check the prices and first days that are new, and warn of a new gap between two members."""
-    stored, today = read_people(office.folder), clock.today(office)
-    known = {person.id: person.member.points for person in stored}
+def _check_holdings(
+    stored: Mapping[str, Member], people: Sequence[Person], today: date
+) -> Iterator[Finding]:
+    """Check the prices, first days and last days that are new."""
     for person in people:
-        name, old, new = person.member.name, known.get(person.id, ()), person.member.points
-        prices = {row.price_micro_per_kwh for row in new} - {row.price_micro_per_kwh for row in old}
-        for price in sorted(filter(None, prices)):
-            yield from ask_about_cents(name, price)
-        days = {row.first_day for row in person.member.holdings} - {row.first_day for row in old}
-        for day in sorted(days):
-            yield from check_start(verbatim(name), day, today)
-    gaps = {gap[:3] for gap in find_membership_gaps(stored)}
-    texts = (gap.describe() for gap in find_membership_gaps(people) if gap[:3] not in gaps)
-    yield from list_findings("membership_gap", Level.WARNING, texts)
+        member, subject = person.member, verbatim(person.member.name)
+        old = stored[person.id].points if person.id in stored else ()
+        prices = {row.price_micro_per_kwh for row in member.points}
+        for price in sorted(filter(None, prices - {row.price_micro_per_kwh for row in old})):
+            yield from ask_about_cents(member.name, price)
+        first_days = {row.first_day for row in member.holdings}
+        for day in sorted(first_days - {row.first_day for row in old}):
+            yield from check_start(subject, day, today)
+        last_days = {row.last_day for row in member.holdings}
+        for day in sorted(last_days - {row.last_day for row in old}):
+            # Grid operators write 2099 for no end. A row that another continues is no end either.
+            if day < OPEN_END and day + timedelta(days=1) not in first_days:
+                yield from check_end(subject, day, today)
+
+
+def _describe_new_gaps(stored: Sequence[Person], people: Sequence[Person]) -> Iterator[Message]:
+    known = {(gap.point, gap.first_day, gap.last_day) for gap in find_membership_gaps(stored)}
+    for gap in find_membership_gaps(people):
+        if (gap.point, gap.first_day, gap.last_day) not in known:
+            yield gap.describe()
 
 
 def _list_remarks(update: Update) -> Iterator[Finding]:
