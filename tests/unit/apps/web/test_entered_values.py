@@ -306,6 +306,17 @@ def test_a_near_end_an_open_end_and_a_continued_row_add_no_question(own, fields,
     assert codes.count("distant_start") == count
 
 
+def test_a_move_out_settles_only_the_days_after_the_last_one_again(tmp_path):
+    move_clock(TODAY)
+    folder = new_office(tmp_path).folder
+    Community(folder).apply(import_days(tmp_path, range(1, 31)))
+    assert plan_edit(folder, {"to-0": "2026-11-15"}).preview.update.settled_days == 15
+    with clicking(folder) as client:
+        send(client, "/office/members/m1/edit", {"to-0": "2026-11-15", "step": "confirm"})
+    assert plan_edit(folder, {}).preview.update.settled_days == 0  # No day is left stale.
+    assert plan_edit(folder, {"to-0": "2026-11-20"}).preview.update.settled_days == 15
+
+
 def test_only_a_bank_account_needs_a_recent_sign_in(own):
     Community(own).apply(RequestChange("m1", "bank", {"iban": NEW_IBAN}, ""))
     with clicking(own) as client:

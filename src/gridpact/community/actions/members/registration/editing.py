@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import date
+from datetime import date, timedelta
 from typing import NamedTuple
 
 import msgspec
@@ -147,7 +147,9 @@ def _find_first_change(old: Member | None, new: Member) -> date:
             ends = [
                 h.last_day for h in other_side if replace(h, last_day=holding.last_day) == holding
             ]
-            days.append(min(holding.last_day, *ends) if ends else holding.first_day)
+            days.append(
+                min(holding.last_day, *ends) + timedelta(days=1) if ends else holding.first_day
+            )
     return min(days, default=date.max)
 
 
