@@ -332,6 +332,9 @@ def test_only_a_bank_account_needs_a_recent_sign_in(own):
             client.post(preview.url),
         ]
         assert {page.url.path for page in pages} == {"/sign-in"}
+        # A table that cannot be checked now must not reach a job, by when it may be valid.
+        invalid = send_files(client, "/office/members", write_table(own, "IBAN", IBAN))
+        assert client.post(invalid.url).url.path == invalid.url.path
         for path in ("/office/members/m1/edit", "/office/settings/sender"):
             assert send(client, path, {"town": "Wels"}).url.path != "/sign-in"
         client.cookies["session"] = fresh

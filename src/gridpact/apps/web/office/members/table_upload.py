@@ -15,7 +15,7 @@ from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.framework.actions import report, start
 from gridpact.apps.web.framework.forms import Form, get_form
-from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.rendering import download, redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.members.preview import build_preview
@@ -89,9 +89,11 @@ def apply_table(request: WebRequest, key: FromPath[str]) -> Redirect:
         return report(outcome, PATH)
 
     action = ImportMembers(path, _read_choices(request))
-    with suppress(InputError):  # The job reports the same problem.
+    try:
         plan = action.plan(community.read().office, get_context(request).today)
-        guard_bank_accounts(request, plan.findings)
+    except InputError:  # The preview shows the problem. A job might succeed, and so skip the guard.
+        return redirect(request, _locate(request, key))
+    guard_bank_accounts(request, plan.findings)
     return start(
         request, action, _locate(request, key), version, lead_to_question(request, present)
     )
