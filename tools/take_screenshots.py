@@ -69,7 +69,7 @@ def capture_pages(page: Page, address: str) -> None:
         page.goto(f"{address}/office")
     page.screenshot(path=PICTURES / "office.png")
     page.get_by_role("link", name="Review and approve").first.click()
-    page.get_by_role("button", name="Approve and send").wait_for()
+    page.get_by_role("button", name="Approve and issue").wait_for()
     page.screenshot(path=PICTURES / "monthly-run.png")
 
     page.context.clear_cookies()

@@ -357,7 +357,8 @@ def test_an_organiser_without_mail_or_backups_approves_its_sellers_invoices(tmp_
     with clicking(folder) as office:
         page = office.get("/office/closing/run")
         assert read_states(page) == {"send": "wait", "backup": "wait"}
-        states = read_states(press(office, page, APPROVE))
+        assert APPROVE not in page.text
+        states = read_states(press(office, page, "Approve and issue"))
     assert (len(list_numbers(folder)), states["print"], states["backup"]) == (4, "wait", "wait")
 
 
