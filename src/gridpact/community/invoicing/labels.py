@@ -239,13 +239,24 @@ def _state_figures(document: Document, translator: Translator) -> Iterator[Messa
     if fee is UNSET or document.cancels or document.elsewhere_cents is None:
         return
     if (saved_cents := document.saved_cents) is not None:
-        yield _state_saving(document, saved_cents, translator)
-        if document.revalued_days or any(map(document.is_correction, document.lines)):
-            yield Message("This includes the corrections.")
+        # A refund takes back an earlier saving, which is no loss.
+        if document.has_corrections and saved_cents < 0:
+            yield Message(
+                "With its corrections, this document lowers your savings so far by *{amount}*.",
+                amount=translator.format_cents(-saved_cents),
+            )
+        else:
+            yield _state_saving(document, saved_cents, translator)
+            if document.has_corrections:
+                yield Message("This includes the corrections.")
         if document.other_saved_cents:
             total_cents = saved_cents + document.other_saved_cents
             total = translator.format_cents(abs(total_cents))
-            if total_cents < 0:
+            if total_cents < 0 and document.has_corrections:
+                yield Message(
+                    "All documents of this period lower your savings by *{amount}*.", amount=total
+                )
+            elif total_cents < 0:
                 yield Message("Loss on all documents of this period: *{amount}*.", amount=total)
             else:
                 yield Message("Saved on all documents of this period: *{amount}*.", amount=total)

@@ -371,6 +371,11 @@ class Document:
         return [day for day in days if day < self.first_day]
 
     @property
+    def has_corrections(self) -> bool:
+        """Whether the document changes an amount or a saving of an earlier one."""
+        return bool(self.revalued_days) or any(map(self.is_correction, self.lines))
+
+    @property
     def compares_by_day(self) -> bool:
         """Whether `compared_parts` is set, and none of them adds up several days."""
         parts = self.compared_parts

@@ -1,6 +1,7 @@
 """The money summary: its figures, their equality in every front end, and members' own prices."""
 
 import json
+import re
 from contextlib import closing
 from datetime import date
 from functools import partial
@@ -14,7 +15,7 @@ from tests.support.community_folder import ADA, BEN, day_file, join, new_office,
 from tests.support.sales_market import market
 from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.cli.small_run import call
-from tests.unit.apps.web.member.member_client import browse
+from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import clicking, words_of
 from tests.unit.community.actions.corrections.test_past_periods import (
     DAYS,
@@ -38,6 +39,7 @@ from gridpact.community.actions.payments.bank import RecordCashPayment, WriteOff
 from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_prices
+from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.views.energy_history.service import History
 from gridpact.community.views.members.export import export_member
@@ -80,6 +82,42 @@ def test_a_year_counts_a_tenants_days_once_if_a_later_invoice_bills_them(books):
         assert sum_office_cost(snapshot, "m3", *year, days).cents == total_cents
         saving = sum_office_saving(snapshot, "m3", *year, days)
     assert saving.cents == summarize(books.folder, "m3").saved_cents
+
+
+def test_a_leavers_refund_is_no_loss(books):
+    join(books.office, write_table(f"Ada;{ADA};Verbrauch;29.11.2026;29.11.2026"))
+    assert books.close(DECEMBER)["Ada", "invoice"] == -96
+    december = date(2026, 12, 1), date(2026, 12, 31)
+    saving = summarize(books.folder, "m1", *december).saving
+    assert (saving.cents, saving.corrections_cents) == (-ADA_SAVES // 2, -ADA_SAVES // 2)
+    assert not saving.is_loss
+    # November's fee of 5.00 is more than Ada has saved, which is a real loss.
+    assert summarize(books.folder, "m1", *MONTH).saving.is_loss
+    assert summarize(books.folder, "m1").saving.is_loss
+    refund = next(item for item in books.new if item.member.name == "Ada")
+    assert "lost" not in str(page_of(refund))
+    with clicking(books.folder) as client:
+        page = client.get("/office/gains")
+        assert page.text.count("data-taken-back") == 2  # Sun has sold less.
+        assert "/office/settings/prices" not in page.text
+        assert "Ada" not in client.get("/office/gains?filter=loss").text
+        switch_member(client, "m1")
+        assert not re.search("[Ll]os[st] ", words_of(client.get(f"/me/invoices/{refund.number}")))
+
+
+@pytest.mark.parametrize(("fee", "is_loss"), [(1, False), (5, True)])
+def test_a_period_with_corrections_is_judged_by_its_own_days(tmp_path, fee, is_loss):
+    table = write_table().replace("30.11.2026", "01.12.2026")
+    office = edit_settings(new_office(tmp_path, table), fee_per_month=fee)
+    take(office, *(day_file(tmp_path, day) for day in (*DAYS, date(2026, 12, 1))))
+    books = Books(office.folder)
+    books.close(NOVEMBER)
+    take(books.office, *(day_file(tmp_path, day, sun=0.5) for day in DAYS))
+    books.close(DECEMBER)
+    saving = summarize(books.folder, "m1", date(2026, 12, 1), date(2026, 12, 31)).saving
+    assert saving.cents - saving.corrections_cents == ADA_SAVES // 2 - 100 * fee
+    assert saving.cents < 0
+    assert saving.is_loss == is_loss
 
 
 @pytest.mark.parametrize("mode", ["sharing", "trading", "contracts"])

@@ -34,6 +34,8 @@ class PeriodSaving(NamedTuple):
     """The mean price of neighbours' energy with all charges, if there is an office."""
     is_corrected: bool = False
     """Whether the days differ from the period's documents, on which the saving rests."""
+    is_taken_back: bool = False
+    """See `Saving.is_taken_back`."""
 
 
 class PeriodCost(NamedTuple):
@@ -90,6 +92,7 @@ def sum_office_saving(
         uninvoiced_cents if is_mixed else 0,
         priced.price_micro_per_kwh,
         is_corrected,
+        invoiced.is_taken_back and not others,
     )
 
 

@@ -128,6 +128,9 @@ class Comparer(NamedTuple):
             retail_mean=MeanPrice() if is_sale else mean,
             feed_in_mean=mean if is_sale else MeanPrice(),
         )
+        if document.has_corrections:
+            own_cents = sign * _sum_own_saving_cents(counted, supplies)
+            saving = replace(saving, corrections_cents=saving.cents - own_cents)
         return saving, supplies
 
     def _has_entered_price(self, supply: Supply) -> bool:
@@ -293,6 +296,13 @@ def _get_gross_permille(supply: Supply) -> int:
 def _sum_elsewhere_cents(supplies: Sequence[Supply]) -> int:
     total = sum(supply.elsewhere_nano * _get_gross_permille(supply) for supply in supplies)
     return round_cents(total // PERMILLE)
+
+
+def _sum_own_saving_cents(document: Document, supplies: Sequence[Supply]) -> int:
+    """Return the buyer's saving on a document without its corrections."""
+    lines = tuple(line for line in document.lines if not document.is_correction(line))
+    own = [supply for supply in supplies if supply.first_day >= document.first_day]
+    return _sum_elsewhere_cents(own) - replace(document, lines=lines).total_cents
 
 
 def _fit_prices(supplies: list[Supply], excess_cents: int) -> list[Supply]:

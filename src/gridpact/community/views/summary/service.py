@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from dataclasses import replace
 from datetime import date, timedelta
 from fractions import Fraction
 from functools import cache, cached_property, partial
@@ -222,7 +221,7 @@ class MoneyView:
             others: its days outside the invoiced periods, which count without fees and VAT.
         """
         invoiced_cents = sum(
-            -document.total_cents if is_sale else document.sign * document.total_cents
+            -document.total_cents if is_sale else document.total_cents
             for document, is_sale in self._documents.get(member, ())
             if first <= document.first_day and document.last_day <= last
         )
@@ -260,8 +259,8 @@ class MoneyView:
                 for supply in self._compare(member, other, is_sold)[1]
             ]
             rows = [supply for supply in supplies if not supply.energy_wh]
-            fees_cents = saving.fees_cents + sum_corrected_vat_cents(rows, earlier)
-            saving = replace(saving, fees_cents=fees_cents)
+            vat_cents = sum_corrected_vat_cents(rows, earlier)
+            saving += Saving(fees_cents=vat_cents, corrections_cents=-vat_cents)
         self._compared[member, document.number] = saving, supplies
         return saving, supplies
 

@@ -57,6 +57,8 @@ class Saving:
     retail_mean: MeanPrice = MeanPrice()
     """The retail prices of `bought_wh`."""
     feed_in_mean: MeanPrice = MeanPrice()
+    corrections_cents: int = 0
+    """The part of `cents` that corrects the savings of periods before each document's own."""
 
     @property
     def price_micro_per_kwh(self) -> int | None:
@@ -67,6 +69,19 @@ class Saving:
     def cents(self) -> int:
         """The saving after all known fees."""
         return self.energy_cents - self.fees_cents
+
+    @property
+    def is_taken_back(self) -> bool:
+        """Whether one period's `cents` are negative only because of corrections, and so no loss.
+
+        A leaver's refund, for example, takes back the saving on energy that was not his.
+        """
+        return len(self.periods) == 1 and self.corrections_cents <= self.cents < 0
+
+    @property
+    def is_loss(self) -> bool:
+        """Whether the member would have done better without the community."""
+        return self.cents < 0 and not self.is_taken_back
 
     @property
     def basis(self) -> Message:
@@ -87,6 +102,7 @@ class Saving:
             self.has_mean_prices or other.has_mean_prices,
             self.retail_mean + other.retail_mean,
             self.feed_in_mean + other.feed_in_mean,
+            self.corrections_cents + other.corrections_cents,
         )
 
     def describe(self, unit: str) -> list[Message]:

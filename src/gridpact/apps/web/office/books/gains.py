@@ -21,7 +21,12 @@ class GainRow(NamedTuple):
     member: str
     name: str
     """Empty if the member was erased."""
-    cents: list[int | None]
+    savings: list[Saving | None]
+
+    @property
+    def cents(self) -> list[int | None]:
+        """The gain in each period; None without a document."""
+        return [saving.cents if saving else None for saving in self.savings]
 
     @property
     def total_cents(self) -> int:
@@ -31,7 +36,7 @@ class GainRow(NamedTuple):
     @property
     def has_loss(self) -> bool:
         """Whether the member lost in the latest period."""
-        return (self.cents[0] or 0) < 0
+        return bool(self.savings[0] and self.savings[0].is_loss)
 
 
 @get("/gains", sync_to_thread=True)
@@ -44,7 +49,7 @@ def show_gains(request: WebRequest) -> Response[str]:
         GainRow(
             person.id,
             "" if person.is_forgotten else person.member.name,
-            [own[person.id].cents if person.id in own else None for own in savings],
+            [own.get(person.id) for own in savings],
         )
         for person in snapshot.people.values()
         if any(person.id in own for own in savings)
@@ -58,7 +63,7 @@ def show_gains(request: WebRequest) -> Response[str]:
         request,
         "office/books/gains.html",
         periods=[DayRange(*period) for period in periods],
-        latest=[saving.cents for saving in savings[0].values()] if periods else [],
+        latest=list(savings[0].values()) if periods else [],
         saving=sum(savings[0].values(), Saving()) if periods else None,
         listing=listing,
         totals=[sum(filter(None, column)) for column in columns],
