@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.banking import Batch, SepaFiles
+    from gridpact.community.banking.items import BatchItem
     from gridpact.community.office import Office
 
 TIME = "%Y-%m-%d-%H%M"
@@ -60,13 +61,13 @@ def files_for_bank(office: Office, now: datetime) -> SepaFiles:
     return plan_files(office, _list_batches(office, without=unwritten), now)
 
 
-def list_next_references(office: Office, now: datetime) -> set[str]:
-    """Return the payment references in `files_for_bank`; none if no file can be written."""
+def list_next_payments(office: Office, now: datetime) -> list[BatchItem]:
+    """Return the payments in `files_for_bank`; none if no file can be written."""
     try:
         batches = files_for_bank(office, now).batches
-    except InputError:
-        return set()
-    return {item.reference for batch in batches for item in batch.items}
+    except InputError:  # Writing the files reports the community's wrong bank data.
+        return []
+    return [item for batch in batches for item in batch.items]
 
 
 def require_issued_items(office: Office, files: SepaFiles) -> None:

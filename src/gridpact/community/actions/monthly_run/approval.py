@@ -26,7 +26,7 @@ from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.payments.balances import FOLDER, batches_of
-from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.batches import list_next_payments
 from gridpact.community.payments.diverted_transfers import ask_about_transfers
 from gridpact.community.payments.held_files import locate_file
 from gridpact.community.payments.manual_payouts import check_manual_payouts
@@ -40,7 +40,7 @@ from gridpact.community.views.billing.periods import State
 from gridpact.community.views.members.table_questions import check_restored_accounts
 from gridpact.community.views.payments.bank_files import check_files
 from gridpact.community.views.questions import check_questions, select_open
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
@@ -91,7 +91,7 @@ class ApproveRun(Action[Proposal, Report]):
             text = Message("This period is billed already. Nothing was issued a second time.")
             raise build_stop("period_billed", [Problem(self.period, text)])
         closing = ClosePeriod(self.period, today).plan(office, today)
-        earlier = _list_due_payments(office, today)
+        earlier = list_next_payments(office, datetime.combine(today, time()))
         # Without SEPA files the mark of a restore stays for ever, so one approval settles it.
         is_checked = any(run.follows_restore for run in read_runs(office.folder).values())
         bank = check_bank_records(office, today)
@@ -227,14 +227,6 @@ def is_recent(office: Office, period: str, today: date) -> bool:
     for _ in range(2):
         first_day = settings.days_of(settings.period(first_day - timedelta(1)))[0]
     return settings.days_of(period)[0] >= first_day
-
-
-def _list_due_payments(office: Office, today: date) -> list[BatchItem]:
-    try:
-        batches = files_for_bank(office, datetime.combine(today, time())).batches
-    except InputError:  # The step that writes the files reports the community's wrong bank data.
-        return []
-    return [item for batch in batches for item in batch.items]
 
 
 def _describe_earlier(office: Office, items: list[BatchItem]) -> list[Finding]:

@@ -29,7 +29,7 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.payments.approvals import has_limit
 from gridpact.community.payments.bad_debts import describe_late_payment
 from gridpact.community.payments.balances import entries_of, list_members_without_iban, read_owners
-from gridpact.community.payments.batches import list_next_references
+from gridpact.community.payments.batches import list_next_payments
 from gridpact.community.payments.cash import (
     add_cash_payment,
     record_cash_payment,
@@ -290,7 +290,8 @@ class ConfirmRefunds(Action[list[OpenItem], list[OpenItem]]):
         office = session.office
         items = bookings.confirm_refunds(office, self.invoices)
         amount = _to_money(office, -sum(item.open_cents for item in items))
-        if list_next_references(office, session.now) >= {item.reference for item in items}:
+        planned = {item.reference for item in list_next_payments(office, session.now)}
+        if planned >= {item.reference for item in items}:
             return ActionOutcome(items, Message("The next payout refunds {amount}.", amount=amount))
         text = Message(
             "The refund of {amount} is confirmed, but in no bank file yet.", amount=amount

@@ -275,11 +275,11 @@ def refund(
     """
     from gridpact.apps.cli.office.payments.pay_report import encode_item
     from gridpact.community.actions.payments.bank import ConfirmRefunds
-    from gridpact.community.payments.batches import list_next_references
+    from gridpact.community.payments.batches import list_next_payments
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     items = runner.run(ConfirmRefunds(invoices)).result
-    planned = list_next_references(runner.office, runner.session.now)
+    planned = {item.reference for item in list_next_payments(runner.office, runner.session.now)}
     is_paid_out = any(item.reference in planned for item in items)
     lines = [*_make_printer(runner.office).format_confirmations(items, is_paid_out)]
     _print(({"refunds": [encode_item(item) for item in items]}, lines), as_json, runner)
