@@ -86,18 +86,28 @@ class MarketDay:
         return datetime.fromtimestamp(time_s, self.zone)
 
 
+def read_closed_s(view: StoreView) -> int:
+    """Return the start of the latest slot whose gate has closed; 0 before the first."""
+    clock = view.get(CLOCK, Clock)
+    return clock.closed_s[0] if clock else 0
+
+
+def scan_slots(view: StoreView, first_s: int, last_s: int) -> dict[int, SlotState]:
+    """Return the slots that start within a span, and some around it, without listing all keys."""
+    market = view.genesis.markets[0].market
+    return {
+        parse_start_s(key): slot
+        for prefix in range(max(0, first_s) // _PREFIX_S, max(0, last_s) // _PREFIX_S + 1)
+        for key, slot in view.scan(f"slot/{market}/{prefix}", SlotState).items()
+    }
+
+
 def read_slot_states(view: StoreView, now_s: int) -> dict[int, SlotState]:
     """Return the slots of the current trading day, or of the last; empty before the first gate."""
-    clock, market = view.get(CLOCK, Clock), view.genesis.markets[0].market
-    closed_s = clock.closed_s[0] if clock else 0
+    closed_s = read_closed_s(view)
     # A day-ahead market has closed tomorrow already, and a test network may trade in the future.
     for time_s in (min(closed_s, now_s), closed_s):
-        first, last = (max(0, time_s + sign * LONGEST_DAY_S) // _PREFIX_S for sign in (-1, 1))
-        slots = {
-            parse_start_s(key): slot
-            for prefix in range(first, last + 1)
-            for key, slot in view.scan(f"slot/{market}/{prefix}", SlotState).items()
-        }
+        slots = scan_slots(view, time_s - LONGEST_DAY_S, time_s + LONGEST_DAY_S)
         begun = [s for s, slot in slots.items() if s <= time_s and slot.phase > Phase.OPEN]
         if begun:
             day = slots[max(begun)].tariff.billing_day

@@ -12,13 +12,14 @@ from gridpact.apps.web.market.day import (
     MarketDay,
     list_lapsed,
     locate_day,
+    read_closed_s,
     read_slot_states,
+    scan_slots,
 )
-from gridpact.core.model import Agreement, Phase, SlotState
+from gridpact.core.model import Agreement, Phase
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.kernel.key_parts import parse_start_s
 from gridpact.ledger.rules.calendar import end_of_slot_s
-from gridpact.ledger.rules.keys import position_key, slot_key
+from gridpact.ledger.rules.keys import position_key
 from gridpact.operations.view import StoreView
 
 REMEMBERED_S = 3 * SECONDS_PER_DAY
@@ -60,15 +61,14 @@ class TradeLog:
 
     def record(self, view: StoreView, members: Sequence[str]) -> None:
         """Add the slots that were cleared since the last call, and drop the oldest."""
-        market, trades = view.genesis.markets[0].market, dict(self._trades)
-        last_s = max(trades, default=-1)
-        for start_s in sorted(map(parse_start_s, view.keys(f"slot/{market}/"))):
-            slot = view.get(slot_key(market, start_s), SlotState) if start_s > last_s else None
-            if slot is not None and slot.phase >= Phase.CLEARED:
-                is_listed = slot.traded_wh and slot.phase < Phase.FINAL
-                trades[start_s] = list_trades(view, start_s, members) if is_listed else []
-        first_s = max(trades, default=0) - REMEMBERED_S
-        self._trades = {start_s: own for start_s, own in trades.items() if start_s >= first_s}
+        closed_s = read_closed_s(view)
+        first_s = closed_s - REMEMBERED_S
+        trades = {start_s: own for start_s, own in self._trades.items() if start_s >= first_s}
+        for start_s, slot in scan_slots(view, first_s, closed_s).items():
+            is_new = start_s >= first_s and start_s not in trades
+            if is_new and slot.traded_wh and Phase.CLEARED <= slot.phase < Phase.FINAL:
+                trades[start_s] = list_trades(view, start_s, members)
+        self._trades = trades  # Pages read it from other threads, so it is replaced as a whole.
 
     def get_trades(self, start_s: int) -> list[Trade]:
         """Return the recorded trades of a slot."""

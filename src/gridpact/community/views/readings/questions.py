@@ -38,8 +38,9 @@ _NAMES: dict[str, Message] = {
 
 def ask_about_membership_gaps(office: Office, people: Sequence[Person]) -> Iterator[Question]:
     """Yield a question for each gap between two memberships that has unbilled readings."""
-    for gap in find_membership_gaps(people):
-        start = max(gap.first_day, first_unbilled_day(office))
+    unbilled = first_unbilled_day(office)
+    for gap in (gap for gap in find_membership_gaps(people) if gap.last_day >= unbilled):
+        start = max(gap.first_day, unbilled)
         point_id = ledger_point_id(office, gap.point)
         days = (day for day in office.entries.list_days("energy") if start <= day <= gap.last_day)
         energies = (energy_of(office, p.id, day) for day in days for p in (gap.before, gap.after))

@@ -84,7 +84,7 @@ def test_the_first_screen_shows_the_price_of_stage_2(village):
 
 
 @pytest.mark.parametrize("market", ["auction", "requests", "microgrid"])
-def test_yesterday_s_slots_keep_their_trades_when_the_day_is_final(market, tmp_path):
+def test_yesterday_s_slots_keep_their_trades_when_the_day_is_final(market, tmp_path, monkeypatch):
     folder = small.found(tmp_path, market, "--term", "wait=2h").folder
     small.run("community", "advance", folder, "2026-11-01T12:10")
     start_s, slot = max(read_traded_slots(folder).items())
@@ -99,6 +99,9 @@ def test_yesterday_s_slots_keep_their_trades_when_the_day_is_final(market, tmp_p
         assert read_traded_slots(folder)[start_s].phase is Phase.FINAL
         client.app.state.market_reader.record_trades()
         assert [row.text_content() for row in select(client, path, rows)] == trades
+        monkeypatch.setattr("gridpact.apps.web.market.trade_list.REMEMBERED_S", 3600)
+        client.app.state.market_reader.record_trades()
+        assert not select(client, path, "//tbody//a")  # The oldest trades are dropped.
 
 
 def test_a_day_from_before_the_server_s_start_has_totals_without_links(village):
