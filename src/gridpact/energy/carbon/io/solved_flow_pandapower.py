@@ -314,9 +314,8 @@ class _ResultReader:
                 loss_mw = sum(powers_mw) * p_mw / inflow_mw if p_mw > 0.0 else 0.0
                 bus = self._find_bus(row, f"{side}_bus")
                 is_open = ("t3", row.integer("index", low=0), bus) in open_ends
-                if (is_open or not row.flag("in_service", default=True)) and abs(
-                    p_mw
-                ) > _OPEN_END_MW:
+                is_off = is_open or not row.flag("in_service", default=True)
+                if is_off and abs(p_mw) > _OPEN_END_MW:
                     self._note_change(row, "is switched off, but its result carries power")
                 yield _Branch(f"{name}-{side}", bus, star, p_mw, loss_mw - p_mw)
 
