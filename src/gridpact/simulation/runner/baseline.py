@@ -19,7 +19,7 @@ from gridpact.core.model import Settlement
 from gridpact.core.model.assets import Planning
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.amounts import money_with_code
-from gridpact.core.units import NANO_PER_CENT, floor_divide
+from gridpact.core.units import floor_divide
 from gridpact.simulation.runner.grid_charges import split_registers, sum_capacity_nano
 from gridpact.simulation.runner.market_agents import PairedEnergy
 from gridpact.simulation.runner.plain_reference import (
@@ -49,11 +49,6 @@ NETTING = (
     "market bills both"
 )
 """Explanation of `Baseline.netting_nano`."""
-NEGATIVE_FEED_IN = (
-    "of the gain may only be avoided feed-in at negative prices, which members could also avoid "
-    "by switching off their plants"
-)
-"""Explanation of `Baseline.negative_feed_in_nano`."""
 _SUM_MAX_NANO = 2**62
 """Bound on the value of all energy, below which no sum of amounts overflows 64 bits."""
 
@@ -90,8 +85,6 @@ class Baseline:
     """Ids of the members whose net energy differs between the runs in any slot."""
     netting_nano: int
     """Part of all members' gain from covering a member's import with its own export."""
-    negative_feed_in_nano: int
-    """Amount that all members pay in the paired run for their export at negative prices."""
 
     def stack_figures(self) -> IntArray:
         """Return the figures that a bill is compared by, in the order of `BillResult`."""
@@ -252,7 +245,6 @@ def pair_with_baseline(
         net_without_market_wh=paired.net_without_market_wh.sum(axis=0).tolist(),
         changed_members=tuple(sorted(scenario.members[row].participant_id for row in changed_rows)),
         netting_nano=_value_netting(scenario, profiles, prices, tariffs, net_wh),
-        negative_feed_in_nano=_value_negative_feed_in(scenario, profiles, tariffs, paired),
     )
 
 
@@ -289,23 +281,6 @@ def describe_netting(netting_nano: int, currency: str) -> str:
         return ""
     amount = money_with_code(netting_nano, currency)
     return f"up to {amount} of the gain needs no neighbour: {NETTING}"
-
-
-def list_negative_feed_in_warnings(baseline: Baseline, currency: str) -> list[str]:
-    """Return the warning that bounds the gain from avoided feed-in at negative prices, if any."""
-    cost_nano = baseline.negative_feed_in_nano
-    if cost_nano < NANO_PER_CENT:
-        return []
-    return [f"up to {money_with_code(cost_nano, currency)} {NEGATIVE_FEED_IN}"]
-
-
-def _value_negative_feed_in(
-    scenario: Scenario, profiles: Profiles, tariffs: IntArray, paired: PairedEnergy
-) -> int:
-    if tariffs[1].min() >= 0:
-        return 0
-    bills = bill_at_tariffs(scenario, profiles, tariffs.clip(max=0), paired.net_without_market_wh)
-    return -int(bills.export_nano.sum())
 
 
 def _value_netting(

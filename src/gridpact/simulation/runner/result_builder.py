@@ -49,7 +49,6 @@ from gridpact.simulation.runner.allowances import read_allowance_results
 from gridpact.simulation.runner.baseline import (
     Baseline,
     describe_netting,
-    list_negative_feed_in_warnings,
     pair_with_baseline,
 )
 from gridpact.simulation.runner.certificate_results import summarize_certificates
@@ -151,8 +150,7 @@ class ResultBuilder:
             netting_nano=baseline.netting_nano,
         )
         netting = describe_netting(baseline.netting_nano, self.scenario.currency)
-        feed_in = list_negative_feed_in_warnings(baseline, self.scenario.currency)
-        remarks = (netting, *feed_in, *list_idle_settings(result), *result.remarks)
+        remarks = (netting, *list_idle_settings(result), *result.remarks)
         return replace(result, remarks=tuple(filter(None, remarks)))
 
     def _certificates(self) -> CertificateResult | None:

@@ -21,7 +21,6 @@ from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.off_bill import describe_off_bill_money, sum_off_bill_costs_nano
 from gridpact.simulation.reports.physics import carbon_totals, clear_if_unsolved
 from gridpact.simulation.reports.totals import accounts_of, elapsed_s, find_import_peak_w
-from gridpact.simulation.runner.baseline import NEGATIVE_FEED_IN
 from gridpact.simulation.scenario.setting_effects import is_about_setting
 
 if TYPE_CHECKING:
@@ -182,7 +181,6 @@ def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
         warnings=(
             *filter(is_about_missing_data, result.remarks),
             *filter(is_about_setting, result.remarks),
-            *(remark for remark in result.remarks if NEGATIVE_FEED_IN in remark),
             *([FORESIGHT] if has_foresight(result) else []),
         ),
         elapsed_s=elapsed_s(result) - result.timings_s.get("compilation", 0.0),

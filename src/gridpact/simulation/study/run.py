@@ -26,7 +26,6 @@ from gridpact.simulation.reports.export.tables import build_frame
 from gridpact.simulation.reports.physics import sum_carbon
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.baseline import (
-    list_negative_feed_in_warnings,
     pair_with_baseline,
     simulate_baseline,
 )
@@ -192,7 +191,6 @@ class _ArrayStudy:
                 *list_ineffective_settings(scenario, MEMORY, 1),
                 *filter(is_about_setting, profiles.remarks),
                 *filter(is_about_setting, series_remarks),
-                *list_negative_feed_in_warnings(baseline, scenario.currency),
             ),
             elapsed_s=time.perf_counter() - self._started,
         )
