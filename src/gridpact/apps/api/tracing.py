@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import cached_property
@@ -187,8 +186,6 @@ def load_series(
     start = None if at is None else str(at)
     asked = parse_read_options(meters, injections, start, hours, PYTHON_NAMES)
     over_time = None if imports is None else read_intensity_series(imports)
-    for remark in over_time.remarks if over_time else ():
-        warnings.warn(str(remark), stacklevel=3)
     labels: Collection[object] = getattr(t_per_mwh, "keys", tuple)()
     if len(labels) and all(isinstance(label, str) for label in labels):
         t_per_mwh = dict(cast("Mapping[str, Factor]", t_per_mwh))  # A pandas series is no Mapping.

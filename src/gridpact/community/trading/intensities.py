@@ -10,7 +10,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 from unicodedata import normalize
 
-from gridpact.community.findings import Finding, Level, build_stop, list_findings
+from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.import_log import hash_file
@@ -228,7 +228,6 @@ def _describe_rows(series: IntensitySeries) -> Iterator[Finding]:
         yield Finding("intensities_faulty", Level.WARNING, text)
     for choice in series.notes.choices:
         yield Finding("intensities_read", Level.NOTE, verbatim(choice))
-    yield from list_findings("intensities_life_cycle", Level.NOTE, series.remarks)
 
 
 def _name_days(counts: Counter[date]) -> Message:

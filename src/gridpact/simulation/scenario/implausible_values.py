@@ -94,7 +94,7 @@ def _check_prices(scenario: Scenario) -> Iterator[tuple[str, str]]:
 
 
 def _check_carbon(scenario: Scenario) -> Iterator[tuple[str, str]]:
-    """Yield the key of each emission factor with a doubtful unit or scope, with the reason."""
+    """Yield the key of each emission factor with a doubtful unit, with the reason."""
     if (carbon := scenario.carbon) is None:
         return
     factors = {
@@ -105,9 +105,7 @@ def _check_carbon(scenario: Scenario) -> Iterator[tuple[str, str]]:
         factors["supplier_mg_per_kwh"] = carbon.rules.supplier_mg_per_kwh
     if carbon.imports is not None:
         with suppress(InputError):  # The loader reports the problems of the file.
-            series = read_imports(carbon.imports)
-            factors["imports"] = int(series.mg_per_kwh.max())
-            yield from (("carbon.imports", str(remark)) for remark in series.remarks)
+            factors["imports"] = int(read_imports(carbon.imports).mg_per_kwh.max())
     factors = {f"carbon.{key}": factor for key, factor in factors.items()}
     for member in scenario.members:
         key = f"participant[{member.participant_id}].generation_mg_per_kwh"

@@ -100,7 +100,7 @@ def write_history(folder):
         {
             "carbonIntensity": 70,
             "datetime": f"{MIDNIGHT + timedelta(hours=hour):%Y-%m-%dT%H:%M}:00.000Z",
-            "emissionFactorType": "lifecycle",
+            "emissionFactorType": "direct",
         }
         for hour in range(24)
     ]
@@ -113,7 +113,7 @@ def write_history(folder):
 @pytest.mark.parametrize("route", ["command", "inbox", "page"])
 def test_a_file_that_names_no_members_meter_is_a_series(tmp_path, write, route):
     folder = found(tmp_path, "auction", "--carbon", "300").folder
-    expected = {"taken": 24} | ({"life_cycle": None} if write is write_history else {})
+    expected = {"taken": 24}
     if route == "command":
         assert count_slots("import", folder, write(tmp_path), "--strict") == expected
     elif route == "inbox":

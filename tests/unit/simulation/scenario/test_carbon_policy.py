@@ -104,14 +104,12 @@ def test_a_file_that_does_not_cover_the_day(folder: Path, first: str, hours: int
     assert problem.endswith("add the missing rows")
 
 
-def test_life_cycle_intensities_get_a_remark(folder: Path) -> None:
+def test_life_cycle_intensities_are_rejected(folder: Path) -> None:
     file_of_imports(folder, "2020-05-01T23:00", 24)
-    path = write(folder, 'imports = "grid.csv"\nsupplier_mg_per_kwh = 400_000\n')
-    before = list_implausible_values(load_scenario(path))
     file = folder / "grid.csv"
     file.write_text(file.read_text("utf-8").replace("mg_per_kwh", "LCA mg/kWh"), "utf-8")
-    (remark,) = set(list_implausible_values(load_scenario(path))) - set(before)
-    assert remark.startswith("carbon.imports")
+    (problem,) = problems(folder, 'imports = "grid.csv"\nsupplier_mg_per_kwh = 400_000\n')
+    assert problem.startswith("carbon.imports")
 
 
 def test_a_file_that_is_not_there(folder: Path) -> None:

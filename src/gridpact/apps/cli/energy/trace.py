@@ -138,8 +138,6 @@ def trace(
         message = "describes the meters of --stations; add that option, or leave this one out"
         raise InputError([Problem("--set", message)])
     import_intensity = None if imports is None else read_intensity_series(imports)
-    for remark in import_intensity.remarks if import_intensity else ():
-        typer.echo(f"! {remark}", err=True)
     with progress_bar("tracing", quiet=as_json):
         series = load_flow_series(file, options, Intensities(factors, import_intensity))
         with ExitStack() as open_files:

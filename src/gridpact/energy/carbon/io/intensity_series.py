@@ -25,7 +25,7 @@ from gridpact.energy.tables.fixed_point import ONE, decimal_point, parse_number
 from gridpact.energy.tables.timestamps import looks_like_a_time, looks_like_numeric_time
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from gridpact.core.model.carbon import FloatArray, IntArray
     from gridpact.energy.series.columns import Columns
@@ -66,8 +66,6 @@ class IntensitySeries:
     mg_per_kwh: IntArray
     notes: FileNotes
     """The reader's choices, and the faulty rows that it skipped."""
-    remarks: tuple[Problem, ...] = ()
-    """Reasons why the values may not suit the tracing."""
 
     def list_means(
         self, starts_s: Sequence[int], lengths_s: Sequence[int] | int
@@ -154,7 +152,7 @@ def read_intensity_series(data: Any, *, checks_unit: bool = True) -> IntensitySe
 
     Raises:
         InputError: a file is unreadable, does not state its unit or time zone, or has no real
-            values.
+            values of direct emissions.
     """
     if not isinstance(data, str | PathLike):
         return _build_series(_convert_frame(data), checks_unit=checks_unit)
@@ -180,14 +178,12 @@ def _overlay(name: str, parts: Sequence[IntensitySeries]) -> IntensitySeries:
     has_value = mg_per_kwh >= 0
     choices = dict.fromkeys(choice for part in parts for choice in part.notes.choices)
     faults = (fault for part in parts for fault in part.notes.faults)
-    remarks = {remark.message: remark for part in parts for remark in part.remarks}
     return IntensitySeries(
         name,
         bounds_s[:-1][has_value],
         bounds_s[1:][has_value],
         mg_per_kwh[has_value],
         FileNotes(tuple(choices), tuple(faults)),
-        tuple(remarks.values()),
     )
 
 
@@ -202,6 +198,7 @@ def _build_series(columns: Columns, *, checks_unit: bool) -> IntensitySeries:
         )
         raise InputError([Problem(columns.file, message)])
     name, mg_per_unit = _choose_column(columns)
+    _require_direct(columns, name)
     starts_s, ends_s = read_starts(columns, name)
     values = _read_values(columns, name, mg_per_unit, starts_s)
     if not values:
@@ -224,9 +221,8 @@ def _build_series(columns: Columns, *, checks_unit: bool) -> IntensitySeries:
     has_value = np.isin(all_starts, list(values))
     mg_per_kwh = np.array([values[time_s] for time_s in sorted(values)])
     notes = columns.build_notes(starts_s)
-    remarks = tuple(_describe_life_cycle(columns, name))
     return IntensitySeries(
-        columns.file, all_starts[has_value], all_ends[has_value], mg_per_kwh, notes, remarks
+        columns.file, all_starts[has_value], all_ends[has_value], mg_per_kwh, notes
     )
 
 
@@ -260,14 +256,14 @@ def _has_intensities(path: Path) -> bool:
     return True
 
 
-def _describe_life_cycle(columns: Columns, name: str) -> Iterator[Problem]:
+def _require_direct(columns: Columns, name: str) -> None:
     kinds = [_label(name, columns.units), *set(columns.cells.get(_MAPS_KIND, ()))]
     if any(map(_LIFE_CYCLE.search, kinds)):
         text = Message(
             "has life-cycle intensities, while gridpact's factors for local plants count only "
             "direct emissions; to compare like with like, download the direct intensities"
         )
-        yield Problem(columns.file, text)
+        raise InputError([Problem(columns.file, text)])
 
 
 def _label(name: str, units: Mapping[str, str]) -> str:

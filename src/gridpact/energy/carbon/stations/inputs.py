@@ -79,7 +79,7 @@ def load_inputs(
         series = published.t_per_mwh(meters.starts_s.tolist(), meters.slot_s)
         if np.isnan(series).all():
             raise InputError([published.explain_gap(int(meters.starts_s[0]))])
-        notes += [*published.notes.choices, *map(str, published.remarks)]
+        notes += published.notes.choices
         if faults := published.notes.faults:
             notes.append(f"skipped {counted(len(faults), 'faulty row')}, first {faults[0][1]}")
     grids = region.network.external_grids

@@ -25,6 +25,7 @@ from tests.support.operator_region import (
 from tests.unit.apps.cli.small_run import call
 
 import gridpact
+from gridpact.core.errors import InputError
 from gridpact.energy.carbon.stations import tracing
 
 EXAMPLE = Path(__file__).parents[5] / "examples" / "grid-operator"
@@ -396,16 +397,15 @@ def test_totals_of_injections_are_complete_or_empty(folder, loads_mw):
     assert call(*command, cwd=folder).code == 0
 
 
-def test_life_cycle_intensities_get_a_remark_in_every_kind_of_trace(folder):
+def test_life_cycle_intensities_stop_every_kind_of_trace(folder):
     rows = [(format_start(slot), 400) for slot in range(7)]
     write_table(folder / "lca.csv", "start,CO2 (LCA) g/kWh", rows)
-    assert any("lca.csv" in note for note in trace(folder, "--imports", "lca.csv")["notes"])
+    assert "lca.csv" in reject(folder, "--imports", "lca.csv")
     write_table(folder / "loads.csv", "start,bus,load_mw", [(format_start(0), "anger", 1)])
     options = ("--injections", "loads.csv", "--imports", "lca.csv", "--json")
     done = call("market", "trace", "csv:grid", *options, cwd=folder)
-    assert (done.code, "lca.csv" in done.err) == (0, True)
-    assert json.loads(done.out)
-    with pytest.warns(UserWarning, match="lca.csv"):
+    assert (done.code, "lca.csv" in done.out + done.err) == (2, True)
+    with pytest.raises(InputError, match=r"lca\.csv"):
         gridpact.trace(
             f"csv:{folder / 'grid'}", injections=folder / "loads.csv", imports=folder / "lca.csv"
         )

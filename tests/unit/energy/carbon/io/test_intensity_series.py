@@ -70,24 +70,20 @@ def test_the_json_of_electricity_maps_is_in_grams(tmp_path: Path, key: str, kind
     ]
     path = tmp_path / "recent.json"
     path.write_text(json.dumps({"zone": "AT", key: records}), encoding="utf-8")
-    series = read_intensity_series(path)
-    assert series.list_means(HOURS_S, HOUR) == [400_000, None, 200_500]
-    assert len(series.remarks) == (kind == "lifecycle")
+    if kind == "direct":
+        assert read_intensity_series(path).list_means(HOURS_S, HOUR) == [400_000, None, 200_500]
+    else:
+        with pytest.raises(InputError):
+            read_intensity_series(path)
 
 
-@pytest.mark.parametrize(
-    ("header", "row", "count"),
-    [
-        (NATIONAL, ",DE,450,400,61", 0),
-        ("Datetime (UTC),Carbon Intensity gCO₂eq/kWh (LCA)", ",450", 1),
-        ("Datetime (UTC),Carbon intensity gCO₂eq/kWh (Life cycle)", ",450", 1),
-    ],
-)
-def test_a_life_cycle_column_gets_a_remark_if_it_is_used(
-    tmp_path: Path, header: str, row: str, count: int
-) -> None:
-    path = write(tmp_path, header, PLAIN_TIMES, [row] * 3)
-    assert len(read_intensity_series(path).remarks) == count
+@pytest.mark.parametrize("mark", ["LCA", "Life cycle"])
+def test_a_life_cycle_column_is_never_used(tmp_path: Path, mark: str) -> None:
+    both = write(tmp_path, NATIONAL, PLAIN_TIMES, [",DE,450,400,61"] * 3)
+    assert set(read_intensity_series(both).mg_per_kwh) == {400_000}
+    header = f"Datetime (UTC),Carbon intensity gCO₂eq/kWh ({mark})"
+    with pytest.raises(InputError):
+        read_intensity_series(write(tmp_path, header, PLAIN_TIMES, [",450"] * 3))
 
 
 def test_sandbox_values_are_recognised_and_rejected(tmp_path: Path) -> None:
