@@ -110,6 +110,21 @@ def test_equal_buyers_get_equal_shares(noon):
     assert (hours[7], hours[8], hours[15], hours[16]) == (0, 750, 750, 0)
 
 
+def test_a_sale_is_among_the_amounts_without_an_invoice_before_its_day_is_billed(sold, tmp_path):
+    folder = copy(sold, tmp_path)
+    report(folder, 30, sun=0)
+    trade(folder, 31, 1)
+    assert day(30) not in Office.open(folder).open_days()
+    with browse(folder, "m3") as client:
+        served = client.app.state.site.folder
+        money, list_days = served.community.read().money, served.history.list_days
+        amounts = [money.sum_accrual(list_days, member) for member in ("m1", "m3")]
+    assert [(own.last_day, own.certificates_cents) for own in amounts] == [
+        (day(30), -40),
+        (day(30), 40),
+    ]
+
+
 def test_a_sale_is_retired_and_invoiced_and_follows_a_correction(sold, tmp_path):
     folder = copy(sold, tmp_path)
     assert read_energies(folder) == {"m1": (0, 4_000), "m3": (8_000, 0)}

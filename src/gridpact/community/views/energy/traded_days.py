@@ -43,8 +43,14 @@ from gridpact.core.model import (
 )
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.billing.line_details import list_slot_details
-from gridpact.ledger.billing.lines import add_refund, sum_energy_lines, sum_other_lines
+from gridpact.ledger.billing.lines import (
+    add_refund,
+    sum_energy_lines,
+    sum_goods_lines,
+    sum_other_lines,
+)
 from gridpact.ledger.days.corrections import SlotShare, divide_day
+from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
 from gridpact.ledger.days.intervals import DayReadings, locate_slot, slot_wh
 from gridpact.ledger.days.overrides import override_key
 from gridpact.ledger.days.own_tariffs import allocated_key
@@ -81,6 +87,11 @@ def divide_traded_day(source: DaySource) -> tuple[DayTable, Results]:
     if source.totals is not None:
         lines = {member: source.get_billed_lines(member) for member in source.memberships}
         _fit_to_period_bills(source, source.totals, table, lines)
+    else:
+        # Certificates and allowances belong to no slot, and reach a bill only with the whole day.
+        for member, goods in source.read_by_member(GOODS_DAY, GoodsDay).items():
+            own = sum_goods_lines(market.market, source.day, goods)
+            lines[member] = [*lines.get(member, ()), *own]
     _add_own_solar(source, table)
     _find_incomplete_slots(source, table)
     results = {}
