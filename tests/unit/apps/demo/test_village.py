@@ -100,6 +100,11 @@ def test_the_morning_is_traded_and_measured_when_the_pages_open(folder, site):
     assert Office.open(folder).value(slot_key(MARKET, at(8)), SlotState).trades > HOMES / 5
 
 
+def test_the_night_that_the_founding_skips_is_no_pause_of_trading(client):
+    page = client.get("/")
+    assert (page.status_code, "data-lapsed" in page.text) == (200, False)
+
+
 def test_the_application_can_be_approved_as_it_is(folder):
     (application,) = list_pending(folder)
     edit = plan_approval(Office.open(folder), application, propose_fields(application))

@@ -78,7 +78,9 @@ class MarketDay:
     def interruptions(self) -> list[Exchange]:
         """The slots that lapsed after the day's trading had begun. A market can start at noon."""
         lapsed = {slot.start_s for slot in self.lapsed}
-        first_s = min(self.tariffs.keys() - lapsed, default=0)
+        # Trading begins with the first trade. Where sums are hidden, any cleared slot may have one.
+        idle = {slot.start_s for slot in self.contracted if self.is_complete and not slot.energy_wh}
+        first_s = min(self.tariffs.keys() - lapsed - idle, default=0)
         return [slot for slot in self.lapsed if slot.start_s > first_s]
 
     def localize(self, time_s: int) -> datetime:
