@@ -28,6 +28,8 @@ HIGHEST_PRICES = {
 }
 """Highest plausible price per kWh, for currencies whose prices are often quoted in hundredths.
 Others are not listed, because 30 JPY, 70 HUF and 8 INR are normal prices."""
+LOWEST_RETAIL_MICRO_PER_KWH = 1000
+"""Lowest plausible retail price, 0.001 per kWh. A lower one was given in the wrong unit."""
 
 
 def count_text(number: int) -> str:

@@ -16,7 +16,7 @@ import numpy as np
 import polars as pl
 
 from gridpact.core.errors import InputError, Problem, closest
-from gridpact.core.text.amounts import HIGHEST_PRICES
+from gridpact.core.text.amounts import HIGHEST_PRICES, LOWEST_RETAIL_MICRO_PER_KWH
 from gridpact.core.units import INT64_MAX, MICRO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
 from gridpact.energy.tables.column_values import (
     choose_zone,
@@ -30,7 +30,6 @@ from gridpact.energy.tables.dictionary_text import split_distinct
 from gridpact.energy.tables.fixed_point import whole_number
 from gridpact.energy.tables.timestamps import looks_like_a_time
 from gridpact.ledger.orderbook.orders import Orders, ValidOrders
-from gridpact.simulation.scenario.tariffs import LOWEST_RETAIL_MICRO_PER_KWH
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray

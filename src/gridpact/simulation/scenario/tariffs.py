@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import shown
 from gridpact.core.model import SlotPrices, Tariff, TariffWindow
-from gridpact.core.text.amounts import HIGHEST_PRICES
+from gridpact.core.text.amounts import HIGHEST_PRICES, LOWEST_RETAIL_MICRO_PER_KWH
 from gridpact.core.units import (
     MICRO_PER_CURRENCY,
     MINUTES_PER_DAY,
@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, Slot
     from gridpact.energy.tables.toml_table import TableReader
 
-LOWEST_RETAIL_MICRO_PER_KWH = 1000
-"""Lowest plausible retail price, 0.001 per kWh. A lower one was given in the wrong unit."""
 PRICE_KEYS = ("feed_in_micro_per_kwh", "retail_micro_per_kwh")
 SERIES_KEYS = ("retail_series", "feed_in_series", "network_fee_series")
 OWN_PRICES = ("retail", "feed_in")

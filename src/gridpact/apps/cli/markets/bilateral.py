@@ -9,7 +9,6 @@ import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows, zone_from
-from gridpact.apps.cli.proofs.audit import open_ledger
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.markets.bilateral.rules import PRICE_MAX
 
@@ -143,6 +142,7 @@ def offers(
 
     Example: `gridpact ledger offers community/ledger --time-zone Europe/Vienna`
     """
+    from gridpact.apps.cli.proofs.audit import open_ledger
     from gridpact.markets.bilateral.offers import open_offers
 
     zone = zone_from(time_zone)
