@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TypeVar
 
@@ -103,8 +104,12 @@ class Row:
         If `high` is infinite, the value may be too, as for an unlimited rating or an ideal source.
         """
         cell = self.values.get(column)
-        if type(cell) is float and low <= cell <= high:  # Formatting `allowed` takes far longer.
-            return cell
+        # Formatting `allowed` takes far longer than reading a valid or an absent value.
+        if cell is None and default is not None:
+            return default
+        with suppress(ValueError):
+            if isinstance(cell, (str, float)) and low <= (value := float(cell)) <= high:
+                return value
         allowed = f"a number from {low:g} to {high:g}"
         if not self.has_value(column):
             absent = self._use_default(column, allowed, default)

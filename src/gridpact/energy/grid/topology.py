@@ -92,8 +92,8 @@ def topology_of(network: Network) -> Topology:
             if to_bus[branch] == bus:
                 to_closed[branch] = False
     busbar = components.roots()
-    for closed in np.flatnonzero(from_closed & to_closed):
-        components.join(int(from_bus[closed]), int(to_bus[closed]))
+    for ends in np.column_stack([from_bus, to_bus])[from_closed & to_closed].tolist():
+        components.join(*ends)
     island = components.roots()
     sources = [position[grid.bus] for grid in network.external_grids if grid.in_service]
     with_source = {int(island[bus]) for bus in sources if bus_in_service[bus]}

@@ -17,7 +17,6 @@ from gridpact.energy.tables.data_frames import convert_column, find_zone, is_fra
 from gridpact.energy.tables.header import compact_name
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
-from gridpact.energy.tables.row_tables import filled_rows
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -126,14 +125,18 @@ class Columns:
 
     def _load(self) -> None:
         if self.file:
-            rows = filled_rows(self.file, list(self.names.values()), self._log)
-            self._positions = rows["line"]
-            self._frame = rows.select(
-                pl.col(str(index)).str.strip_chars().replace("", None).alias(key)
-                for index, key in enumerate(self.names)
-            )
-            self.has_fault = np.zeros(len(self), np.bool_)
-            return
+            rows, _ = self.file.compact_rows(list(self.names.values()), self._log)
+            self._positions, *columns = rows.get_columns()
+            rows = pl.DataFrame(dict(zip(self.names, columns, strict=True)))
+            self._frame = rows.select(pl.all().cast(pl.String).str.strip_chars().replace("", None))
+        else:
+            self._frame = self._convert_frame()
+            self._positions = pl.int_range(len(self), eager=True)
+        self.has_fault = np.zeros(len(self), np.bool_)
+        if all(column.has_nulls() for column in self._frame):
+            self.keep(self._frame.select(pl.any_horizontal(pl.all().is_not_null())).to_series())
+
+    def _convert_frame(self) -> pl.DataFrame:
         unconverted = dict(self._unconverted)
         columns = []
         for key, name in self.names.items():
@@ -142,11 +145,7 @@ class Columns:
             columns.append(column.fill_nan(None) if has_nan else column)
             if zone := find_zone(unconverted[name]) or find_zone(column):
                 self.zones[key] = zone
-        self._frame = pl.DataFrame(columns)
-        self._positions = pl.int_range(len(self), eager=True)
-        self.has_fault = np.zeros(len(self), np.bool_)
-        if all(column.has_nulls() for column in columns):
-            self.keep(self._frame.select(pl.any_horizontal(pl.all().is_not_null())).to_series())
+        return pl.DataFrame(columns)
 
     def __len__(self) -> int:
         """Return the number of rows."""

@@ -35,7 +35,12 @@ def find_header(rows: Sequence[list[str]], known_columns: Iterable[str]) -> int:
     """
     known = {compact_name(name) for name in known_columns} - {""}
     if known:
-        matches = [len(known.intersection(map(compact_name, row))) for row in rows]
+        matches = []
+        possible = min(len(known), max(map(len, rows)))
+        for row in rows:
+            matches.append(len(known.intersection(map(compact_name, row))))
+            if matches[-1] == possible:
+                break
         if max(matches):
             return matches.index(max(matches))
     starts = _find_data_starts(rows)

@@ -103,7 +103,10 @@ def month_first(labels: Iterable[str] | pl.Series) -> bool | None:
     import polars as pl
 
     texts = labels if isinstance(labels, pl.Series) else pl.Series(list(labels), dtype=pl.String)
-    dates, _ = split_labels(split_distinct(texts)[0].str.strip_chars())
+    texts = split_distinct(texts)[0].str.strip_chars()
+    if texts.str.contains("^[0-9]{4}-").all():  # The year comes first.
+        return False
+    dates, _ = split_labels(texts)
     pairs = set()
     for label in dates.unique().to_list():
         match = TIMESTAMP.fullmatch(label)
