@@ -33,7 +33,7 @@ PER_PICO_WH2 = 1e-6
 """Currency per kWh^2 in one pico-currency per Wh^2."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class Programme:
     """A convex quadratic programme with diagonal Q. Source: [AEPS22], eqs. (1)-(12), (14)-(17)."""
 
@@ -64,7 +64,12 @@ class Programme:
     @property
     def matrix(self) -> Any:
         """Constraint matrix A in scipy CSC format: M x T x 3 equations, then T trade balances."""
-        return _matrix(tuple(self.kept.tolist()), self.periods, self.cost.shape[2])
+        return _matrix(tuple(self.kept.tolist()), self.periods, self.cost.shape[2])[0]
+
+    @property
+    def transposed(self) -> Any:
+        """Transpose of `matrix`."""
+        return _matrix(tuple(self.kept.tolist()), self.periods, self.cost.shape[2])[1]
 
     @property
     def serving(self) -> tuple[int, ...]:
@@ -98,8 +103,8 @@ class Programme:
 
 
 @lru_cache(maxsize=4)
-def _matrix(kept: tuple[float, ...], periods: int, columns: int) -> Any:
-    """Build `Programme.matrix`, cached because solving one window needs it a dozen times.
+def _matrix(kept: tuple[float, ...], periods: int, columns: int) -> tuple[Any, Any]:
+    """Build `Programme.matrix` and its transpose, which solving one window needs a dozen times.
 
     Columns after those of `Column` serve lower steps of green demand.
     """
@@ -124,7 +129,8 @@ def _matrix(kept: tuple[float, ...], periods: int, columns: int) -> Any:
     ]
     parts = zip(*starmap(np.broadcast_arrays, terms), strict=True)
     row, column, value = (np.concatenate(part, axis=None) for part in parts)
-    return sparse.csc_array((value, (row, column)), shape=(rows.size + periods, variables.size))
+    matrix = sparse.csc_array((value, (row, column)), shape=(rows.size + periods, variables.size))
+    return matrix, matrix.T
 
 
 def programme_of(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Programme:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -99,7 +100,7 @@ class Solution:
 
 def columns_of(programme: Programme, duals: FloatArray, balance: FloatArray) -> FloatArray:
     """Multiply the transposed constraint matrix by the duals: A'y, shape (M, T, 12)."""
-    prices: FloatArray = programme.matrix.T @ np.concatenate([duals.ravel(), balance])
+    prices: FloatArray = programme.transposed @ np.concatenate([duals.ravel(), balance])
     return prices.reshape(programme.cost.shape)
 
 
@@ -153,18 +154,16 @@ def _bounds(programme: Programme, reduced: FloatArray, duals: FloatArray) -> Flo
 
     It is b'y plus, for each variable, the minimum of 1/2 q x^2 + (c - A'y) x within its bounds.
     """
-    with np.errstate(divide="ignore", invalid="ignore"):
-        lowest = np.where(programme.curvature > 0, -reduced / programme.curvature, 0.0)
-    ends = np.where(reduced > 0, programme.lower, programme.upper)
-    best = np.where(
-        programme.curvature > 0, np.clip(lowest, programme.lower, programme.upper), ends
-    )
+    best = np.where(reduced > 0, programme.lower, programme.upper)
+    np.divide(-reduced, programme.curvature, out=best, where=programme.curvature > 0)
+    best = best.clip(programme.lower, programme.upper)
     minima = best * (reduced + 0.5 * programme.curvature * best)
     own = (duals * programme.constants).sum(axis=2) + programme.shortage
     bounds: FloatArray = own.sum(axis=1) + minima.sum(axis=(1, 2))
     return bounds
 
 
+@lru_cache(maxsize=2)  # Solving and checking one programme needs them several times.
 def scales_each(programme: Programme) -> tuple[FloatArray, FloatArray]:
     """Return each microgrid's highest price (currency per kWh) and largest energy (kWh).
 
