@@ -135,9 +135,9 @@ def _load_connections(table: TableReader, policy: NetworkPolicy) -> Connections 
             f"{policy.reference}: {shown(bad_ids[0])} and {len(bad_ids) - 1} more ids cannot be "
             "named in the ledger; allowed: 1 to 100 printable ASCII characters; rename them",
         )
-    islands = [str(problem) for problem in unsupplied(network)]
-    table.warn(*list_network_warnings(network.reference, network.unsupported, islands))
     supplied = supplied_buses(network)
+    islands = [] if supplied == buses else [str(problem) for problem in unsupplied(network)]
+    table.warn(*list_network_warnings(network.reference, network.unsupported, islands))
     levels_kv = {bus.bus_id: bus.nominal_kv for bus in network.buses if bus.bus_id in supplied}
     lowest_kv = min(levels_kv.values(), default=0.0)
     lowest = frozenset(bus for bus, level_kv in levels_kv.items() if level_kv == lowest_kv)

@@ -5,6 +5,7 @@ The runs of a sweep over seeds, prices or markets often differ only in money.
 
 from __future__ import annotations
 
+from functools import lru_cache
 from hashlib import sha256
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -38,6 +39,7 @@ class DayPhysics(NamedTuple):
 
 PhysicsCache = dict[bytes, DayPhysics]
 """Days by the hash of all their inputs, which include the earlier days."""
+_describe_network = lru_cache(maxsize=1)(repr)  # The runs of a sweep mostly share their network.
 
 
 class Physics:
@@ -55,7 +57,8 @@ class Physics:
         if (policy := scenario.carbon) is not None:
             self.carbon = CarbonRun(scenario, profiles, lines.network, policy, records_mix=False)
         imports = self.carbon.imports_mg_per_kwh if self.carbon else None
-        terms = lines.network, lines.policy, lines.connections, policy, imports, scenario.market_id
+        network = _describe_network(lines.network)
+        terms = network, lines.policy, lines.connections, policy, imports, scenario.market_id
         self._hash = sha256(repr(terms).encode())
 
     def observe_day(

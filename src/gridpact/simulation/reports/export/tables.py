@@ -126,9 +126,9 @@ def build_frame(rows: Sequence[Any], table: Table[Any]) -> pl.DataFrame:
         values = list(map(column.read, rows))
         converted = pl.Series(column.name, values, TYPES[column.kind], strict=True)
         if column.kind is Kind.REAL:
-            converted = converted.fill_nan(None)
+            converted = pl.Series(column.name, converted.to_numpy(), nan_to_null=True)
         elif column.kind is Kind.TIME:
-            converted = pl.from_epoch(converted).dt.cast_time_unit("us").dt.replace_time_zone("UTC")
+            converted = (converted * 10**6).cast(pl.Datetime("us", "UTC"))
         series.append(converted)
     return pl.DataFrame(series)
 
