@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from gridpact.simulation.study import Study
 
 UNEQUAL_TERMS = (
-    "Markets can simulate homes differently: in version 1 or without earlier readings, sharing "
-    "plans devices with perfect foresight, while order books use forecasts. "
+    "Markets can simulate homes differently: in version 1, sharing plans devices with perfect "
+    "foresight, while order books use forecasts. "
     "Each gain is against the market's own paired run, so differences between the markets' costs, "
     "peaks and gains are not due to their rules alone."
 )

@@ -168,9 +168,8 @@ def summarize_baseline(result: RunResult) -> dict[str, int]:
 
 def has_foresight(result: RunResult) -> bool:
     """Return whether a run's homes plan with their actual energy instead of a forecast."""
-    if result.scenario.version > 1:
-        return FORESIGHT in result.remarks
-    return result.scenario.mechanism == "sharing" and has_planners(result.scenario)
+    scenario = result.scenario
+    return scenario.version == 1 and scenario.mechanism == "sharing" and has_planners(scenario)
 
 
 def collect_baseline_facts(result: RunResult) -> dict[str, str]:

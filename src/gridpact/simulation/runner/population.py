@@ -38,6 +38,7 @@ from gridpact.simulation.scenario.grid_terms import build_limit_schedule
 from gridpact.simulation.scenario.homes import build_member_row, list_member_days
 from gridpact.simulation.scenario.own_tariffs import price_members
 from gridpact.simulation.scenario.price_level import compute_price_scale
+from gridpact.simulation.scenario.profiles import has_season
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
@@ -176,7 +177,7 @@ class Population:
         path_wh = self._path_wh(first, slots)
         today = slice(first, end)
         self.naive_wh[:, today] = path_wh[:, : end - first]
-        if self._learned is not None:
+        if self._learned is not None and has_season(self._scenario, self._profiles, first):
             band = self._learned.path(first, slots)
             path_wh = band.middle_wh
             self.unlearned_days += not band.learned
@@ -279,6 +280,9 @@ class Population:
         if self._scenario.forecasting is Forecasting.CERTAIN:
             columns = slice(profiles.history + first, profiles.history + first + slots)
             return profiles.pv_wh[:, columns] - profiles.load_wh[:, columns]
+        if not has_season(self._scenario, profiles, first):  # Only in sharing and microgrids.
+            zone = parse_zone(self._scenario.time_zone)
+            return BacktestedForecast(profiles, zone).path(first, slots)
         season_days = [member.agent.season_days for member in self._scenario.members]
         return seasonal_path(profiles, self._per_day, season_days, first, slots)
 

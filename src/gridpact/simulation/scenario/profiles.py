@@ -14,6 +14,7 @@ from gridpact.core.model import ProfileLayout, Profiles, ProfileSource, Quality
 from gridpact.core.model.assets import Planning, utc_text
 from gridpact.core.model.profiles import SettingNames
 from gridpact.core.registry import MARKETS
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.import_warnings import list_quality_warnings, more_fed_in
 from gridpact.energy.metering.substitutes import LOOK_BACK_DAYS
 from gridpact.energy.tables.calendar import (
@@ -166,7 +167,10 @@ def _check_alignment(
 
 
 def _season_days(scenario: Scenario) -> int:
-    if not MARKETS[scenario.mechanism].history:
+    # Without history, homes plan by a real agent's forecast, whose slots must divide an hour.
+    plans = scenario.version > 1 and scenario.mechanism == "sharing" and has_planners(scenario)
+    needs_season = plans and SECONDS_PER_HOUR % scenario.slot_length_s
+    if not (MARKETS[scenario.mechanism].history or needs_season):
         return 0
     return max(member.agent.season_days for member in scenario.members)
 
@@ -174,6 +178,13 @@ def _season_days(scenario: Scenario) -> int:
 def has_planners(scenario: Scenario) -> bool:
     """Return whether any home plans its devices, and so needs a forecast even without orders."""
     return any(m.home and m.home.planning is not Planning.PLAIN for m in scenario.members)
+
+
+def has_season(scenario: Scenario, profiles: Profiles, index: int) -> bool:
+    """Return whether the profiles have every member's `season_days` before a day's first slot."""
+    history_s = profiles.slots[index].start_s - int(profiles.clock.start_s[0])
+    season_days = max(member.agent.season_days for member in scenario.members)
+    return round(history_s / SECONDS_PER_DAY) >= season_days  # A day can have 23 hours.
 
 
 def _count_history_days(scenario: Scenario, start_s: int = 0) -> int:
@@ -185,6 +196,8 @@ def _count_history_days(scenario: Scenario, start_s: int = 0) -> int:
     # Before a member has joined, its profile is zero, which would mislead its forecast.
     joins = (m.from_day for m in scenario.members if m.from_day and m.from_day < first_day)
     days = min(days, (first_day - max(joins, default=FIRST_DATE)).days)
+    if has_planners(scenario):  # They get the same history in every market.
+        days = max(days, *(member.agent.season_days for member in scenario.members))
     zone = parse_zone(scenario.time_zone)
     while days and midnight_s(first_day - timedelta(days), zone) < start_s:
         days -= 1

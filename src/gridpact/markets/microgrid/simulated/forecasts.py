@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.core.model import Forecasting
-from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.markets.microgrid.settings import NO_STORAGE, site_of, storage_of
 from gridpact.simulation.agents import LearnedForecast, seasonal_path
 from gridpact.simulation.agents.backtested_forecast import BacktestedForecast
 from gridpact.simulation.scenario import parse_zone
+from gridpact.simulation.scenario.profiles import has_season
 
 if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario
@@ -59,13 +59,6 @@ def forecast_sites(scenario: Scenario, profiles: Profiles) -> SiteForecasts:
             day_wh = seasonal_path(plants, 0, season_days, first, end - first)
         days_wh.append(day_wh)
     return SiteForecasts(np.array(np.split(np.hstack(days_wh), 2)), backtested.lacked_readings)
-
-
-def has_season(scenario: Scenario, profiles: Profiles, index: int) -> bool:
-    """Return whether the profiles have every member's `season_days` before a traded slot."""
-    starts_s = profiles.clock.start_s
-    season_s = SECONDS_PER_DAY * max(member.agent.season_days for member in scenario.members)
-    return bool(starts_s[profiles.history + index] - starts_s[0] >= season_s)
 
 
 def _list_series(scenario: Scenario, profiles: Profiles) -> IntArray:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import Scenario
     from gridpact.energy.tables.toml_table import TableReader
 
-OF_FORECASTS = ("forecast", "quoting", "season_days", "shade_max_percent")
+OF_QUOTES = ("quoting", "shade_max_percent")
 
 
 class SharingSettings(SettingsReader):
@@ -25,7 +25,7 @@ class SharingSettings(SettingsReader):
     def market(self, market: TableReader, agents: TableReader) -> Agreement:
         """Read the community's sharing agreement."""
         market.refuse(OF_ORDERS, "members share metered energy and place no orders")
-        agents.refuse(OF_FORECASTS, "members share metered energy and need no forecasts")
+        agents.refuse(OF_QUOTES, "members share metered energy and place no orders")
         key = market.choice("key", KEYS, default="dynamic")
         price = MIDDLE
         if market.has("price_micro_per_kwh"):

@@ -8,13 +8,11 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import Forecasting, Phase
-from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.rules.genesis import Market
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.market import price_of
 from gridpact.markets.sharing.outcome import SharingOutcome
 from gridpact.markets.sharing.settings import rules_of
-from gridpact.simulation.reports.baseline import FORESIGHT
 from gridpact.simulation.runner.household_agents import HouseholdAgents
 from gridpact.simulation.runner.market_agents import (
     NOTHING_COMPARED,
@@ -23,7 +21,7 @@ from gridpact.simulation.runner.market_agents import (
     PhysicalFlows,
 )
 from gridpact.simulation.runner.metering import registers_wh
-from gridpact.simulation.scenario.profiles import has_planners
+from gridpact.simulation.scenario.profiles import has_planners, has_season
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -38,13 +36,9 @@ class SharingAgents(HouseholdAgents):
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
     ) -> None:
-        # Sharing must run on readings that begin with its first day, which allow no forecast.
-        history_s = profiles.slots[0].start_s - profiles.clock.start_s[0]
-        season_days = max(member.agent.season_days for member in scenario.members)
-        self._has_history = (
-            scenario.version > 1 and round(history_s / SECONDS_PER_DAY) >= season_days
-        )
-        if not self._has_history:
+        # Without planners, sharing needs no forecast, and so no history either.
+        forecasts = has_planners(scenario) or has_season(scenario, profiles, 0)
+        if scenario.version == 1 or not forecasts:
             scenario = replace(scenario, forecasting=Forecasting.CERTAIN)
         super().__init__(scenario, profiles, prices, outbox)
         self._rules = rules_of(scenario)
@@ -84,12 +78,10 @@ class SharingAgents(HouseholdAgents):
 
     def outcome(self) -> AgentResults:
         """Return the shared energy by pair of members, and the households' results."""
-        lacks_history = self._scenario.version > 1 and not self._has_history
         return AgentResults(
             own=self._sum_allocations(),
             forecast=NOTHING_COMPARED,
             homes=self._population.homes(),
-            remarks=(FORESIGHT,) if lacks_history and has_planners(self._scenario) else (),
             paired=self._simulate_baseline(),
         )
 
