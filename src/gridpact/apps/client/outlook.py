@@ -108,7 +108,7 @@ class Setpoints(msgspec.Struct, frozen=True):
     local_price: float | None
     export_price: float | None
     battery_mode: ModeName
-    """As in `battery_plan`, like the next two; `follow` without a current plan."""
+    """From `battery_plan` or a scheduled trade, like the next two; otherwise `follow`."""
     planned_battery_kw: float
     planned_export_kw: float
     spare_power_kw: float = 0.0
@@ -152,8 +152,14 @@ class Outlook(msgspec.Struct, frozen=True):
         def sum_kw(action: Action) -> float:
             return sum((entry.power_kw for entry in entries if entry.action == action), 0.0)
 
+        battery_kw = round(sum_kw("charge") - sum_kw("discharge"), 3)
+        # A microgrid's battery departs from following the meter only to carry out a trade.
+        if charge and is_current and (export_kw := sum_kw("sell") - sum_kw("buy")):
+            buying: ModeName = "charge" if battery_kw > 0 else "hold"
+            mode: ModeName = "discharge" if export_kw > 0 else buying
+            planned = PlanEntry(self.time, self.time, mode, battery_kw, export_kw, charge.percent)
         return Setpoints(
-            battery_kw=round(sum_kw("charge") - sum_kw("discharge"), 3),
+            battery_kw=battery_kw,
             load_kw=round(sum_kw("run load"), 3),
             generator_kw=round(sum_kw("run generator"), 3),
             import_limit_kw=limits_kw.get("import"),

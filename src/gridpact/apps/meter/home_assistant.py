@@ -78,7 +78,7 @@ def build_discovery(
         entities |= {} if outlook.limits is None else _LIMITS
         if outlook.spare_power is not None:
             entities["spare_power_kw"] = "sensor", "Spare power", _SETPOINT
-        if outlook.battery_plan is not None:
+        if outlook.battery_plan is not None or outlook.schedule is not None:
             entities["battery_mode"] = "sensor", "Battery mode", _describe_mode(state_topic)
     device = {
         "identifiers": [f"gridpact_{node_id}"],

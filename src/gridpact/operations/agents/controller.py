@@ -58,14 +58,18 @@ def choose_modes(
         if battery_wh != surplus:
             following = step(storage, stored_uwh, surplus, floor_uwh=floor)
             following_wh = following.charged_wh - following.discharged_wh
-        if abs(battery_wh - following_wh) <= ROUNDING_WH:
-            modes.append(Mode.FOLLOW)
-        elif battery_wh < surplus:
-            modes.append(Mode.DISCHARGE)
-        else:
-            modes.append(Mode.CHARGE if battery_wh > 0 else Mode.HOLD)
+        modes.append(choose_mode(battery_wh, following_wh, surplus))
         stored_uwh = after_uwh
     return modes
+
+
+def choose_mode(battery_wh: int, following_wh: int, surplus_wh: int) -> Mode:
+    """Return the mode for a planned energy, given that of a battery that follows the meter."""
+    if abs(battery_wh - following_wh) <= ROUNDING_WH:
+        return Mode.FOLLOW
+    if battery_wh < surplus_wh:
+        return Mode.DISCHARGE
+    return Mode.CHARGE if battery_wh > 0 else Mode.HOLD
 
 
 def compute_setpoints_wh(

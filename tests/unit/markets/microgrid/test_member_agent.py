@@ -187,5 +187,5 @@ def test_a_battery_keeps_the_energy_for_the_next_night(folder):
     run("community", "instruct", folder, "Ada Moser", "--from", path)
     run("community", "advance", folder, f"{day(DAY)}T01:30")
     bids = [payload.bid for _, payload in list_accepted(folder, Kind.BID, "m1")]
-    # The full battery can deliver 9.5 kWh, of which the evening takes 4.
-    assert {bid.storage.content_end_uwh for bid in bids} == {5499 * 10**6}
+    # The eight hours until sunrise take 4 kWh.
+    assert {bid.storage.content_end_uwh for bid in bids} == {4000 * 10**6}

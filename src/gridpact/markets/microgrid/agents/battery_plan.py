@@ -6,22 +6,38 @@ of its plan are what the market expects, until the next clearing replaces them.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from gridpact.core.codec import decode
-from gridpact.core.model import Agreement, Certificate, Phase, SlotBid, SlotState, Storage
+from gridpact.core.model import (
+    Agreement,
+    Certificate,
+    MicrogridBid,
+    Phase,
+    SlotBid,
+    SlotPrices,
+    SlotState,
+    SlotTariff,
+    Storage,
+)
 from gridpact.core.model.microgrids import Column
 from gridpact.core.units import PERMILLE, UWH_PER_WH
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.kernel.key_parts import parse_start_s
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.transactions import Kind, ProposeClearing
-from gridpact.markets.microgrid.agents.bids import compute_content_change_uwh
+from gridpact.markets.microgrid.agents.bids import (
+    compute_content_change_uwh,
+    limit_battery_wh,
+    predict_left_uwh,
+)
 from gridpact.markets.microgrid.agents.solver_duty import read_bids
 from gridpact.markets.microgrid.bargaining import rank_clearing, summarize_clearing
 from gridpact.markets.microgrid.settings import NO_STORAGE
 from gridpact.node.storage.rows import StoredTransaction
 from gridpact.operations.agents.battery import BatteryReport
+from gridpact.operations.agents.controller import Mode, choose_mode
 from gridpact.operations.view import StoreView
 
 _SEARCH_DEPTHS = (2**5, 2**8, 2**11, 2**14, 2**17)
@@ -52,6 +68,30 @@ class RecordedClearing(NamedTuple):
     certificate: Certificate
     sender: str
     height: int
+
+
+def plan_battery_mode(
+    bid: MicrogridBid, agreed: Agreement, window: Sequence[SlotPrices | SlotTariff]
+) -> tuple[Mode, int, int]:
+    """Return a slot's mode, with the planned charge and export in Wh.
+
+    Ours: a battery that ran the agreed energies would import while it could cover the load. So it
+    follows the meter, unless a trade, a price or its target is the reason for the plan.
+    """
+    surplus_wh = bid.renewable_wh[0] + agreed.turbine_wh - bid.load_wh[0]
+    battery_wh = agreed.charge_wh - agreed.discharge_wh
+    export_wh = surplus_wh - battery_wh
+    mode = choose_mode(battery_wh, limit_battery_wh(bid.storage, surplus_wh), surplus_wh)
+    if mode is Mode.DISCHARGE:
+        # A plan feeds in all energy above its target, although the battery could keep it.
+        if window[0].feed_in_micro_per_kwh == min(slot.feed_in_micro_per_kwh for slot in window):
+            export_wh = sum(flow.energy_wh for flow in agreed.sales)
+        has_reason = export_wh > 0
+    else:
+        highest = max(slot.retail_micro_per_kwh for slot in window)
+        is_short = predict_left_uwh(bid) < bid.storage.content_end_uwh
+        has_reason = bool(agreed.purchases) or window[0].retail_micro_per_kwh < highest or is_short
+    return (mode, battery_wh, export_wh) if mode and has_reason else (Mode.FOLLOW, 0, 0)
 
 
 def read_battery_plan(

@@ -19,6 +19,10 @@ if TYPE_CHECKING:
     from gridpact.core.model import Storage
     from gridpact.markets.microgrid.settings import Site, SiteStep
 
+RELIABLE_PERMILLE = 500
+"""Share of the next day's forecast generation on which a reserve counts. Buying a kWh back costs
+its owner more than selling it gains, so the forecast itself would be too bold."""
+
 
 def build_bid(
     site: Site, storage: Storage, load_wh: list[int], renewable_wh: list[int], first: int = 0
@@ -43,24 +47,48 @@ def build_bid(
     return with_steps(bid, steps)
 
 
-def reserve_for_next_day(bid: MicrogridBid, next_load_wh: Sequence[int]) -> MicrogridBid:
-    """Raise a bid's storage target to the next day's load, since that day may have no sun.
+def reserve_for_next_day(
+    bid: MicrogridBid, next_load_wh: Sequence[int], next_renewable_wh: Sequence[int]
+) -> MicrogridBid:
+    """Raise a bid's storage target to the energy with which the next day needs no import.
 
     Ours: a window ends at midnight, so its plan would sell this energy, and the owner would buy it
     back at the retail price. The reserve is at most what following the meter would leave. A higher
     one would incur the penalty, and in dark weeks the battery would never discharge.
     """
-    storage, left_uwh = bid.storage, bid.storage.content_start_uwh
-    for load_wh, renewable_wh in zip(bid.load_wh, bid.renewable_wh, strict=True):
-        net_wh = min(max(renewable_wh - load_wh, -storage.energy_max_wh), storage.energy_max_wh)
-        left_uwh += compute_content_change_uwh(storage, max(net_wh, 0), max(-net_wh, 0))
-        left_uwh = min(max(left_uwh, storage.content_min_uwh), storage.content_max_uwh)
-    needed_uwh = UWH_PER_WH * sum(min(wh, storage.energy_max_wh) for wh in next_load_wh)
+    storage = bid.storage
+    needed_uwh = 0
+    for load_wh, renewable_wh in zip(next_load_wh[::-1], next_renewable_wh[::-1], strict=True):
+        net_wh = renewable_wh * RELIABLE_PERMILLE // PERMILLE - load_wh
+        needed_uwh = max(0, needed_uwh - _absorb_uwh(storage, net_wh))
     # A plan moves whole Wh, so it may be unable to fill the last one.
-    reserve_uwh = min(left_uwh - UWH_PER_WH, storage.content_min_uwh + needed_uwh)
+    reserve_uwh = min(predict_left_uwh(bid) - UWH_PER_WH, storage.content_min_uwh + needed_uwh)
     if reserve_uwh <= max(storage.content_end_uwh, storage.content_min_uwh):
         return bid
     return replace(bid, storage=replace(storage, content_end_uwh=reserve_uwh))
+
+
+def predict_left_uwh(bid: MicrogridBid) -> int:
+    """Return the content with which a storage would end the window by following the meter."""
+    storage = bid.storage
+    left_uwh = storage.content_start_uwh
+    for load_wh, renewable_wh in zip(bid.load_wh, bid.renewable_wh, strict=True):
+        left_uwh += _absorb_uwh(storage, renewable_wh - load_wh)
+        left_uwh = min(max(left_uwh, storage.content_min_uwh), storage.content_max_uwh)
+    return left_uwh
+
+
+def _absorb_uwh(storage: Storage, net_wh: int) -> int:
+    net_wh = min(max(net_wh, -storage.energy_max_wh), storage.energy_max_wh)
+    return compute_content_change_uwh(storage, max(net_wh, 0), max(-net_wh, 0))
+
+
+def limit_battery_wh(storage: Storage, wanted_wh: int) -> int:
+    """Limit a charge (positive) or a discharge to the power and content of a bid's storage."""
+    room_uwh = storage.content_max_uwh - storage.content_start_uwh
+    room_wh = room_uwh // compute_content_change_uwh(storage, 1, 0)
+    stored_wh = (storage.content_start_uwh - storage.content_min_uwh) // UWH_PER_WH
+    return max(min(wanted_wh, room_wh, storage.energy_max_wh), -stored_wh, -storage.energy_max_wh)
 
 
 def build_bid_transaction(body: PlaceBid, bid: MicrogridBid) -> tuple[Kind, PlaceBid, Wire]:

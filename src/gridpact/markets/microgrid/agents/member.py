@@ -79,8 +79,7 @@ def _build_member_bid(context: _Context, start_s: int) -> MicrogridBid:
     if storage == NO_STORAGE:
         return bid
     next_day = range(starts.stop, starts.stop + SECONDS_PER_DAY, length_s)
-    next_load_wh, _ = _forecast_wh(context, next_day)
-    return reserve_for_next_day(bid, next_load_wh)
+    return reserve_for_next_day(bid, *_forecast_wh(context, next_day))
 
 
 def _price_bid(context: _Context, start_s: int, bid: MicrogridBid) -> MicrogridBid:

@@ -7,10 +7,12 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 import msgspec
+import numpy as np
 
 from gridpact.core.model import MicrogridBid, MicrogridTerms
 from gridpact.core.units import PERMILLE
-from gridpact.markets.microgrid.agents.bids import build_bid, reserve_for_next_day
+from gridpact.markets.microgrid.agents.battery_plan import plan_battery_mode
+from gridpact.markets.microgrid.agents.bids import build_bid, limit_battery_wh, reserve_for_next_day
 from gridpact.markets.microgrid.agents.own_costs import apply_own_prices
 from gridpact.markets.microgrid.io.default_prices import BargainPrices, resolve_prices
 from gridpact.markets.microgrid.network_fee import halve_fee
@@ -23,7 +25,7 @@ from gridpact.markets.microgrid.settings import (
     site_of,
     storage_of,
 )
-from gridpact.markets.microgrid.settlement import MicrogridReading
+from gridpact.markets.microgrid.settlement import NO_AGREEMENT, MicrogridReading
 from gridpact.markets.microgrid.simulated.forecasts import SiteForecasts, forecast_sites
 from gridpact.markets.microgrid.simulated.sites import (
     PERFECT,
@@ -31,6 +33,7 @@ from gridpact.markets.microgrid.simulated.sites import (
     ForecastError,
     MicrogridSites,
 )
+from gridpact.operations.agents.controller import compute_setpoints_wh
 from gridpact.simulation.scenario import load_profiles, prices_of
 from gridpact.simulation.scenario.homes import list_member_days
 from gridpact.simulation.scenario.own_tariffs import MemberPrices, price_members
@@ -38,7 +41,7 @@ from gridpact.simulation.scenario.own_tariffs import MemberPrices, price_members
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.model import Profiles, Scenario, SlotPrices, Storage
+    from gridpact.core.model import Agreement, Profiles, Scenario, SlotPrices, Storage
     from gridpact.core.quantize import IntArray
 
 
@@ -161,8 +164,26 @@ class Day:
         ]
         for row in self._data.battery_rows:
             today = self.sites.truth[row]  # Its forecast stands in for that of the next day.
-            bids[row] = reserve_for_next_day(bids[row], today.load_wh)
+            bids[row] = reserve_for_next_day(bids[row], today.load_wh, today.renewable_wh)
         return bids
+
+    def operate_batteries(self, index: int, agreements: Sequence[Agreement]) -> list[Agreement]:
+        """Return the agreements with the energies that homes' batteries run in their modes."""
+        operated = list(agreements)
+        bids = self.bids(index) if self._data.battery_rows else []
+        window = self._data.prices[index : self.end]
+        gross = self.read_meters(index)
+        for row in self._data.battery_rows:
+            agreed = agreements[row]
+            wanted_wh = gross[row].generated_wh + agreed.turbine_wh - gross[row].consumed_wh
+            if agreed is not NO_AGREEMENT:
+                plan = plan_battery_mode(bids[row], agreed, window)
+                wanted_wh = compute_setpoints_wh(*map(np.array, (*plan, wanted_wh))).item()
+            battery_wh = limit_battery_wh(bids[row].storage, wanted_wh)
+            operated[row] = msgspec.structs.replace(
+                agreed, charge_wh=max(battery_wh, 0), discharge_wh=max(-battery_wh, 0)
+            )
+        return operated
 
     def price_bids(self, index: int, bids: Sequence[MicrogridBid]) -> list[MicrogridBid]:
         """Return the bids for the rest of the day with the prices of members' own suppliers."""

@@ -141,13 +141,13 @@ class MicrogridAgents:
             entry if isinstance(entry, Agreement) else NO_AGREEMENT for entry in stored
         ]
         forecasts = [MicrogridReading(bid.renewable_wh[0], bid.load_wh[0], "") for bid in bids]
-        self.substitute_wh[:, index] = self._measure_wh(forecasts)
+        self.substitute_wh[:, index] = self._measure_wh(self._agreements, forecasts)
         return AgreedTrades((), ())
 
-    def _measure_wh(self, gross: Sequence[MicrogridReading]) -> list[int]:
-        """Return each meter's net energy under the current agreements."""
+    def _measure_wh(self, agreed: list[Agreement], gross: Sequence[MicrogridReading]) -> list[int]:
+        """Return each meter's net energy under the slot's agreements."""
         if self._has_net_meters:
-            return list(map(compute_net_wh, self._agreements, gross))
+            return list(map(compute_net_wh, agreed, gross))
         return [wh for own in gross for wh in (own.generated_wh, -own.consumed_wh)]
 
     async def _clear_by_operator(self, slot: Slot) -> SolvedSlot:
@@ -178,10 +178,11 @@ class MicrogridAgents:
         return self.deliver(index, ())
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
-        """Dispatch storages and turbines as agreed, limited by the available green energy."""
-        day, agreed, proposal = self._day, self._agreements, self._solved.proposal
+        """Dispatch storages and turbines by their agreements and the available green energy."""
+        day, proposal = self._day, self._solved.proposal
+        agreed = day.operate_batteries(index, self._agreements)
         gross = day.read_meters(index)
-        self.metered_wh[:, index] = self._measure_wh(gross)
+        self.metered_wh[:, index] = self._measure_wh(agreed, gross)
         costs = slot_costs(self._data, day, index, dict(zip(self._names, agreed, strict=True)))
         self._unbilled_nano.append([own.unbilled_nano for own in costs])
         charges_wh = list(map(charged_wh, agreed, (own.generated_wh for own in gross)))
@@ -190,7 +191,7 @@ class MicrogridAgents:
         self._slots.append(
             MicrogridSlot(
                 refused=self._solved.refused,
-                agreements=tuple(agreed) if proposal is not None else (),
+                agreements=tuple(self._agreements) if proposal is not None else (),
                 window_surplus_nano=proposal.surplus_nano if proposal is not None else 0,
                 first_surplus_nano=proposal.first_surplus_nano if proposal is not None else 0,
                 content_uwh=tuple(day.sites.content_uwh),

@@ -20,7 +20,6 @@ from gridpact.markets.microgrid.settings import NO_STORAGE, in_slot, site_of
 from gridpact.markets.microgrid.settlement import NO_AGREEMENT, charged_wh
 from gridpact.markets.microgrid.simulated.costs import compute_net_wh, compute_unbilled_nano
 from gridpact.markets.microgrid.simulated.days import Day
-from gridpact.markets.microgrid.simulated.forecasts import has_season
 from gridpact.simulation.runner.baseline import (
     simulate_baseline,
     tabulate_tariffs,
@@ -58,13 +57,11 @@ def simulate_paired_run(
         content_uwh: each storage's content at the end of the run with the market.
     """
     members = data.scenario.members
-    # With worse forecasts than those of the bids, the market would get the credit. Homes cannot
-    # plan without a history, so they then get exact ones too.
-    has_forecasts = data.forecasts is not None and has_season(data.scenario, data.profiles, 0)
+    # With worse forecasts than those of the bids, the market would get the credit.
     scenario = replace(
         data.scenario,
         members=tuple(replace(member, home=_build_home(member)) for member in members),
-        forecasting=data.scenario.forecasting if has_forecasts else Forecasting.CERTAIN,
+        forecasting=data.scenario.forecasting if data.forecasts else Forecasting.CERTAIN,
         grid_charges=None,
         import_limits=(),
     )
@@ -159,8 +156,9 @@ def _solve_alone(data: Data) -> _Dispatch:
             bids = day.price_bids(index, day.bids(index))
             try:
                 plans = plan_alone(data.terms(index, day.end), bids)
-            except GridpactError:  # As in a slot without a clearing, the storage stays idle.
+            except GridpactError:  # As in a slot without a clearing.
                 plans = [NO_AGREEMENT] * len(day.truth)
+            plans = day.operate_batteries(index, plans)
             for row, gross in enumerate(day.read_meters(index)):
                 plan = plans[row] if day.is_member[row] else NO_AGREEMENT
                 day.sites.follow(row, plan, charged_wh(plan, gross.generated_wh))

@@ -81,9 +81,9 @@ def test_the_api_and_the_page_give_the_schedule_and_the_prices(own):
         "import_price": 0.32,
         "local_price": 0.225,
         "export_price": 0.08,
-        "battery_mode": "follow",
-        "planned_battery_kw": 0,
-        "planned_export_kw": 0,
+        "battery_mode": "charge",
+        "planned_battery_kw": 3,
+        "planned_export_kw": -4,
     }
     assert [(entry["start"], entry["action"], entry["power_kw"]) for entry in home["schedule"]] == [
         ("2026-11-30T10:00:00+01:00", "buy", 4),

@@ -19,12 +19,40 @@ NEXT_LOAD_WH = [500, 1500]
 
 
 def test_an_owner_gains_and_imports_nothing_at_night(tmp_path):
-    content = describe_street(tmp_path, HOMES, "microgrid", days=3) | {"days": 3}
-    content["participant"][0]["battery"] = {"capacity_wh": 10_000, "charge_w": 3000}
-    run = gridpact.run(content, engine="memory")
+    run = run_street(tmp_path, HOMES)
     assert not run.result.remarks
     assert run.members["difference_nano"].min() > 0
     assert max(run.bills.filter(participant="owner")["grid_import_wh"][1:]) < 10
+
+
+def run_street(folder, homes, **battery):
+    content = describe_street(folder, homes, "microgrid", days=3) | {"days": 3}
+    content["participant"][0]["battery"] = {"capacity_wh": 10_000, "charge_w": 3000} | battery
+    return gridpact.run(content, engine="memory")
+
+
+def test_energy_beyond_the_night_goes_to_the_neighbour(tmp_path):
+    neighbour = {"load": lambda _, hour: 1.5 * (hour >= 17)}
+    bills = run_street(tmp_path, HOMES | {"neighbour": neighbour}).bills
+    assert min(bills.filter(participant="neighbour")["bought_wh"]) > 1000
+
+
+def test_a_wrong_forecast_costs_the_owner_nothing(tmp_path):
+    owner = HOMES["owner"] | {"load": lambda day, hour: 2.0 * ((hour + day) % 3 == 0)}
+    run = run_street(tmp_path, {"owner": owner, "neighbour": {"load": lambda *_: 0.0}})
+    assert run.members["difference_nano"].min() > -(10**7)
+
+
+def test_a_battery_holds_its_target(tmp_path):
+    run = run_street(tmp_path, HOMES, stored_final_wh=8000)
+    assert not run.result.remarks
+
+
+@pytest.mark.parametrize(("renewable_wh", "expected_wh"), [([0, 8000], 1500), ([2000, 0], 2000)])
+def test_the_reserve_counts_on_half_of_the_sun(renewable_wh, expected_wh):
+    bid = MicrogridBid([1000], [0], [0], 0, NO_TURBINE, STORAGE)
+    reserved = reserve_for_next_day(bid, NEXT_LOAD_WH, renewable_wh)
+    assert reserved.storage.content_end_uwh == expected_wh * UWH
 
 
 @pytest.mark.parametrize(
@@ -35,4 +63,6 @@ def test_an_owner_gains_and_imports_nothing_at_night(tmp_path):
 def test_the_reserve_is_needed_and_within_reach(start_wh, target_wh, expected_wh):
     storage = replace(STORAGE, content_start_uwh=start_wh * UWH, content_end_uwh=target_wh * UWH)
     bid = MicrogridBid([1000], [0], [0], 0, NO_TURBINE, storage)
-    assert reserve_for_next_day(bid, NEXT_LOAD_WH).storage.content_end_uwh == expected_wh * UWH
+    assert (
+        reserve_for_next_day(bid, NEXT_LOAD_WH, [0, 0]).storage.content_end_uwh == expected_wh * UWH
+    )
