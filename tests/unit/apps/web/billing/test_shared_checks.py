@@ -118,7 +118,7 @@ def test_paid_released_and_damaged_documents_are_visible(own):
 
 def test_the_run_offers_no_held_file(own):
     with unplugged(own), clicking(own, today=JULY_3) as office:
-        page = press(office, office.get(RUN), "Approve and send")
+        page = press(office, office.get(RUN), "Approve and issue")
         assert select(page, "//*[@data-step='held']//@href") == ["/office/settings/backups"]
         assert not re.search("print.pdf|/handed|/run/download", page.text)
         assert office.post(f"/office/closing/{JUNE}/handed").status_code == 422
