@@ -36,8 +36,10 @@ from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.members.applications import set_accepting
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.fields import format_member
+from gridpact.community.members.payee_checks import check_own_account
 from gridpact.community.members.sites import Site
 from gridpact.community.office import SETTINGS, Office
+from gridpact.community.settings.sections import Sender
 from gridpact.community.value_checks import INVALID_IBAN, check_cents, check_year
 from gridpact.community.views.questions import list_questions
 
@@ -345,6 +347,11 @@ def test_only_a_bank_account_needs_a_recent_sign_in(own):
         }
         press(client, question, "Continue anyway")
     assert Office.open(own).settings.sender.iban == NEW_IBAN
+
+
+def test_a_qr_iban_counts_as_a_bank_account():
+    findings = check_own_account(Sender(), Sender(qr_iban="CH4431999123000889012"))
+    assert [finding.code for finding in findings] == ["bank_account_changed"]
 
 
 def test_an_unconfirmed_recovery_code_outlasts_a_restart(tmp_path):

@@ -22,6 +22,7 @@ from gridpact.community.actions.monthly_run.approval import ApproveRun, FetchBan
 from gridpact.community.actions.payments.bank import BookPayments
 from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.billing.issue_log import read_bills
+from gridpact.community.invoicing.labels import name_amount_due
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
@@ -142,6 +143,8 @@ def test_an_invoice_that_is_set_off_states_the_remaining_debt(office):
     last = find_invoice(office, "2026-07", "Ben Kern")
     assert (last.total_cents, last.due_cents, last.earlier_cents) == (-48, 0, 48)
     assert page_of(last)["account"]
+    without_debt = replace(last, earlier_cents=UNSET)
+    assert name_amount_due(last, "nothing") != name_amount_due(without_debt, "nothing")
 
 
 @pytest.mark.parametrize(
