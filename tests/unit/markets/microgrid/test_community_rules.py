@@ -56,7 +56,9 @@ def test_the_paired_run_is_that_of_other_markets(version):
 
 @pytest.mark.parametrize("limits", [{}, {"stored_min_wh": 2000, "stored_initial_wh": 3000}])
 def test_gains_count_the_energy_left_in_batteries(limits):
-    homes = {"sun": STORING | {"battery": STORING["battery"] | limits}, "ada": {"load": 1}}
+    # A small load needs a small reserve, so the battery has energy to sell.
+    sun = STORING | {"load": 0.1, "battery": STORING["battery"] | limits}
+    homes = {"sun": sun, "ada": {"load": 1}}
     _, auction = run(homes, "auction", agents={"planning": "plain"})
     (alone,) = auction.homes_without_market
     members, result = run(homes)
