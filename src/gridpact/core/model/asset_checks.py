@@ -113,9 +113,9 @@ def _check_battery(problems: _ProblemCollector, where: str, battery: Battery) ->
         and check("stored_max_wh", 0, battery.capacity_wh, "Wh")
         and check("stored_min_wh", 0, battery.stored_max_wh, "Wh")
     ):
-        for field in ("stored_initial_wh", "stored_final_wh"):
-            low = battery.stored_min_wh if field == "stored_initial_wh" else 0
-            check(field, low, battery.stored_max_wh, "Wh")
+        if battery.stored_initial_wh is not None:
+            check("stored_initial_wh", battery.stored_min_wh, battery.stored_max_wh, "Wh")
+        check("stored_final_wh", 0, battery.stored_max_wh, "Wh")
 
 
 def _check_deferrable(

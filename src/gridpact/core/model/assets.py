@@ -102,8 +102,8 @@ class Battery:
     """Charging efficiency, 1..1000."""
     discharge_permille: int
     """Discharging efficiency, 1..1000."""
-    stored_initial_wh: int
-    """Energy in the cells before the first slot."""
+    stored_initial_wh: int | None
+    """Energy in the cells before the first slot; None derives it from the days before the run."""
     stored_min_wh: int = 0
     """Minimum state of charge."""
     stored_max_wh: int
@@ -116,6 +116,11 @@ class Battery:
     """Degradation cost per discharged kWh."""
     allow_grid_charging: bool = False
     """Whether the battery may charge beyond the household's own surplus."""
+
+    @property
+    def start_wh(self) -> int:
+        """`stored_initial_wh`, or the minimum if nothing is known of the days before."""
+        return self.stored_min_wh if self.stored_initial_wh is None else self.stored_initial_wh
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

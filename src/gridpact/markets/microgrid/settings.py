@@ -156,7 +156,7 @@ def convert_battery(battery: Battery, slot_length_s: int) -> Storage:
         discharge_permille=battery.discharge_permille,
         content_min_uwh=_output_uwh(battery, battery.stored_min_wh),
         content_max_uwh=_output_uwh(battery, battery.stored_max_wh),
-        content_start_uwh=_output_uwh(battery, battery.stored_initial_wh),
+        content_start_uwh=_output_uwh(battery, battery.start_wh),
         content_end_uwh=_output_uwh(battery, battery.stored_final_wh),
     )
 

@@ -181,7 +181,7 @@ def home_state(home: Home, row: SlotRow) -> HomeState:
     storage, stored_uwh = None, 0
     if home.battery is not None:
         storage = storage_of(home.battery, row.length_s)
-        stored_uwh = storage.level_uwh(home.battery.stored_initial_wh)
+        stored_uwh = storage.level_uwh(home.battery.start_wh)
     parked = []
     for vehicle in home.vehicles:
         # Size for the longest slot; per-slot limits follow from the stay, in shorter slots too.

@@ -178,15 +178,14 @@ def _build_battery(values: Mapping[str, int]) -> Battery:
     if values.get("capacity_wh") == 0:
         values = dict.fromkeys(REQUIRED, 0)
     capacity_wh, charge_w = (values.get(key, 1) for key in REQUIRED)
-    stored_min_wh = values.get("stored_min_wh", 0)
     return Battery(
         capacity_wh=capacity_wh,
         charge_w=charge_w,
         discharge_w=values.get("discharge_w", charge_w),
         charge_permille=values.get("charge_permille", DEFAULT_PERMILLE),
         discharge_permille=values.get("discharge_permille", DEFAULT_PERMILLE),
-        stored_initial_wh=values.get("stored_initial_wh", stored_min_wh),
-        stored_min_wh=stored_min_wh,
+        stored_initial_wh=values.get("stored_initial_wh"),
+        stored_min_wh=values.get("stored_min_wh", 0),
         stored_max_wh=values.get("stored_max_wh", capacity_wh),
         stored_final_wh=values.get("stored_final_wh", 0),
         self_discharge_ppm_per_hour=values.get("self_discharge_ppm_per_hour", 0),

@@ -20,6 +20,7 @@ from gridpact.core.model.assets import (
 from gridpact.core.model.devices import DEFAULT_YEAR
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.calendar import midnight_s, parse_zone, row_of_days
+from gridpact.operations.agents.storage import step, storage_of
 from gridpact.simulation.scenario.price_level import compute_price_scale, scale_default
 from gridpact.simulation.scenario.trips import draw_stay
 
@@ -37,6 +38,9 @@ if TYPE_CHECKING:
     )
     from gridpact.core.model.assets import DailyWindow
     from gridpact.core.model.devices import Weather
+
+PRECHARGE_S = 7 * SECONDS_PER_DAY
+"""Longest history that determines a battery's initial charge."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,9 +80,34 @@ def homes_of(scenario: Scenario, profiles: Profiles) -> dict[str, Home]:
             home_of(member.participant_id, member.home, own, scenario.seed, premium),
             weather=weather,
         )
-        for member in scenario.members
+        for member in precharge_batteries(scenario, profiles).members
         if member.home is not None and (own := _narrow_to_membership(run, scenario, member))
     }
+
+
+def precharge_batteries(scenario: Scenario, profiles: Profiles) -> Scenario:
+    """Give each battery without a stated charge the one that self-consumption leaves in it.
+
+    A fixed charge is wrong in some season, and would distort the first day's gain.
+    """
+    members = list(scenario.members)
+    for row, member in enumerate(members):
+        home, days = member.home, list_member_days(scenario, member)
+        if not (days and home and home.battery and home.battery.stored_initial_wh is None):
+            continue
+        # The profiles lack the load of these devices, which often empties a battery by midnight.
+        starts_empty = scenario.version == 1 or home.vehicles or home.heat_pump
+        slots = 0 if starts_empty else PRECHARGE_S // scenario.slot_length_s
+        end = profiles.history + profiles.days[days.start][0]
+        past = slice(max(0, end - slots), end)
+        surplus_wh = (profiles.pv_wh[row, past] - profiles.load_wh[row, past]).tolist()
+        storage = storage_of(home.battery, scenario.slot_length_s)
+        stored_uwh = storage.min_uwh
+        for wanted_wh in surplus_wh:
+            stored_uwh = step(storage, stored_uwh, wanted_wh).stored_uwh
+        battery = replace(home.battery, stored_initial_wh=stored_uwh // storage.cell_uwh)
+        members[row] = replace(member, home=replace(home, battery=battery))
+    return replace(scenario, members=tuple(members))
 
 
 def list_member_days(scenario: Scenario, member: Member) -> range:

@@ -190,7 +190,11 @@ def has_season(scenario: Scenario, profiles: Profiles, index: int) -> bool:
 def _count_history_days(scenario: Scenario, start_s: int = 0) -> int:
     """Return the days of history to read from profiles that begin at a time."""
     market, first_day = MARKETS[scenario.mechanism], scenario.first_day
-    if scenario.version == 1 or not (market.history or market.agent or has_planners(scenario)):
+    has_forecasts = market.history or market.agent or has_planners(scenario)
+    # Batteries must start with the same charge in every market, or comparisons would be biased.
+    batteries = (m.home.battery for m in scenario.members if m.home and m.home.battery)
+    needs_charge = any(battery.stored_initial_wh is None for battery in batteries)
+    if scenario.version == 1 or not (has_forecasts or needs_charge):
         return _season_days(scenario)
     days = scenario.history_days or max(member.agent.season_days for member in scenario.members)
     # Before a member has joined, its profile is zero, which would mislead its forecast.

@@ -47,7 +47,7 @@ def test_a_fee_above_half_the_spread_leaves_a_bargain_with_equal_gains():
 @pytest.mark.parametrize("version", [1, 2])
 def test_the_paired_run_is_that_of_other_markets(version):
     homes = {"sun": STORING, "ada": {"load": 1}}
-    plain, _ = run(homes, "auction", 2, agents={"planning": "plain"})
+    plain, _ = run(homes, "auction", 2, version=version, agents={"planning": "plain"})
     members, _ = run(homes, days=2, version=version)
     for name, row in members.items():
         columns = ("without_market_nano", "final_energy_nano")

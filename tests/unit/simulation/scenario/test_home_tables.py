@@ -6,7 +6,6 @@ the refusal.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -50,7 +49,7 @@ USUAL = Battery(
     discharge_w=5_000,
     charge_permille=950,
     discharge_permille=950,
-    stored_initial_wh=0,
+    stored_initial_wh=None,
     stored_max_wh=10_000,
 )
 
@@ -133,7 +132,7 @@ def test_member_battery_overrides_single_keys(folder: Path) -> None:
     assert anna.battery is not None
     assert (anna.battery.capacity_wh, anna.battery.stored_max_wh) == (5_000, 5_000)
     assert (anna.battery.charge_w, anna.battery.discharge_w) == (5_000, 5_000)
-    assert (anna.battery.stored_min_wh, anna.battery.stored_initial_wh) == (500, 500)
+    assert (anna.battery.stored_min_wh, anna.battery.start_wh) == (500, 500)
     assert ben == anna  # a battery needs no generation
 
 
@@ -154,7 +153,7 @@ def test_a_battery_without_capacity_is_none_whatever_its_levels(folder: Path) ->
     (anna, _) = homes(folder, common=f"[battery]\n{levels}")
     assert anna is not None
     assert anna.battery is not None
-    assert anna.battery.stored_max_wh == anna.battery.stored_initial_wh == 0
+    assert anna.battery.stored_max_wh == anna.battery.start_wh == 0
 
 
 BATTERY_CASES = [
@@ -465,7 +464,7 @@ def test_roofs_of_the_village_have_batteries() -> None:
     with_battery = [member for member in scenario.members if member.home is not None]
     assert [bool(member.pv_column) for member in with_battery] == [True] * 8
     assert {member.home for member in with_battery} == {
-        HomePattern(planning=Planning.LOCAL_MARKET, battery=replace(USUAL, stored_initial_wh=5_000))
+        HomePattern(planning=Planning.LOCAL_MARKET, battery=USUAL)
     }
     assert (scenario.metering.reporting, scenario.metering.late_permille) == (Reporting.METER, 0)
 

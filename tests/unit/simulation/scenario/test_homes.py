@@ -78,7 +78,9 @@ def test_the_built_in_village_can_be_planned() -> None:
     assert set(homes) == {m.participant_id for m in scenario.members if m.pv_column}
     for name, home in homes.items():
         assert home.participant_id == name
-        assert HomePlanner(home, profiles.slots[0]).stored_uwh == 5_000 * 950_000
+        assert home.battery.stored_initial_wh > 0
+        planner = HomePlanner(home, profiles.slots[0])
+        assert planner.stored_uwh == home.battery.stored_initial_wh * 950_000
 
 
 def test_everything_is_carried_over() -> None:
@@ -87,7 +89,7 @@ def test_everything_is_carried_over() -> None:
     pattern = replace(
         owning(wash=NIGHT, car=NIGHT),
         planning=Planning.ARBITRAGE,
-        battery=battery,
+        battery=replace(battery, stored_initial_wh=5_000),
         export_max_w=5_000,
     )
     scenario, profiles = village(date(2016, 6, 9), 1, pattern)
@@ -95,7 +97,7 @@ def test_everything_is_carried_over() -> None:
     assert name == home.participant_id == scenario.members[0].participant_id
     assert (home.planning, home.battery, home.export_max_w) == (
         Planning.ARBITRAGE,
-        battery,
+        pattern.battery,
         5_000,
     )
     (wash,), (car,) = home.deferrable, home.vehicles

@@ -35,7 +35,7 @@ from gridpact.markets.microgrid.simulated.sites import (
 )
 from gridpact.operations.agents.controller import compute_setpoints_wh
 from gridpact.simulation.scenario import load_profiles, prices_of
-from gridpact.simulation.scenario.homes import list_member_days
+from gridpact.simulation.scenario.homes import list_member_days, precharge_batteries
 from gridpact.simulation.scenario.own_tariffs import MemberPrices, price_members
 
 if TYPE_CHECKING:
@@ -218,6 +218,6 @@ def first_window(scenario: Scenario) -> tuple[MicrogridTerms, list[MicrogridBid]
         InputError: its data are wrong.
     """
     profiles = load_profiles(scenario)
-    data = Data(scenario, profiles, prices_of(scenario, profiles))
+    data = Data(precharge_batteries(scenario, profiles), profiles, prices_of(scenario, profiles))
     first, end = profiles.days[0]
     return data.terms(first, end), data.truth(first, end)

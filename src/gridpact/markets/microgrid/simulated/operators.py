@@ -39,6 +39,7 @@ from gridpact.simulation.runner.market_agents import (
     PhysicalFlows,
 )
 from gridpact.simulation.runner.outbox import SolverJobError
+from gridpact.simulation.scenario.homes import precharge_batteries
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -66,7 +67,7 @@ class MicrogridAgents:
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
     ) -> None:
-        self._data = Data(scenario, profiles, prices)
+        self._data = Data(precharge_batteries(scenario, profiles), profiles, prices)
         self._outbox = outbox
         self._names = [member.participant_id for member in scenario.members]
         self._has_net_meters = scenario.version > 1
