@@ -22,9 +22,13 @@ MEMORY_BYTES_MAX = 3 * 2**30
 """Memory of the process that reads workbooks, where even an empty cell takes 32 bytes."""
 MEMORY_BYTES_MIN = 240_000_000
 MEMORY_PER_BYTE = 20
-"""Memory that a workbook may use for each unpacked byte, between those two bounds."""
+"""Memory that an XLSX file may use for each unpacked byte, between those two bounds."""
 UNSTATED_BYTES_MAX = 90_000_000
 """Unpacked size of the XLSX sheets that state no range, which must be searched for it."""
+OTHER_WORKBOOK_BYTES_MAX = 150_000_000
+"""Unpacked size of an XLSB, XLS or ODS file, whose range only reading finds."""
+OTHER_WORKBOOK_MEMORY_BYTES_MAX = 360_000_000
+"""Memory for such a file, which holds about 2.5 million cells."""
 LINE_BYTES_MAX = 4_000_000
 ARCHIVE_FILES_MAX = 50_000
 """Files in a ZIP archive, which may be a workbook."""

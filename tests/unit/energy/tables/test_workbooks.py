@@ -155,14 +155,31 @@ def test_distant_format_and_large_declared_dimension_are_harmless(tmp_path):
     assert read_values(open_table(path)) == ["1", "2"]
 
 
-def test_memory_grows_with_the_size_of_a_workbook(tmp_path):
-    path = write_xlsb(tmp_path / "m.xlsb", [["x"] * 10] * 2, first_row=999_999)
-    replace_in_part(path, "xl/worksheets/1.bin", struct.pack("<I", 999_999), bytes(4))
+def test_memory_grows_with_the_size_of_an_xlsx_file(tmp_path):
+    path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
+    row = b'<row r="1000000"><c r="J1000000"><v>1</v></c></row>'
+    replace_in_part(path, "xl/worksheets/sheet1.xml", b"</sheetData>", row + b"</sheetData>")
     assert_too_large(path)
-    with zipfile.ZipFile(path, "a", zipfile.ZIP_DEFLATED) as archive:
-        archive.writestr("xl/media/image1.bmp", bytes(100_000_000))
+    add_picture(path, 100_000_000)
     with path.open("rb") as file:
         assert load_sheets(file, path.name, limits.WORKBOOK_CELLS_MAX)["June"].width == 10
+
+
+def test_memory_of_other_workbooks_does_not_grow_with_their_size(tmp_path):
+    path = write_xlsb(tmp_path / "m.xlsb", [["x"] * 10] * 2, first_row=999_999)
+    replace_in_part(path, "xl/worksheets/1.bin", struct.pack("<I", 999_999), bytes(4))
+    add_picture(path, 100_000_000)
+    assert_too_large(path)
+
+
+def test_other_workbooks_have_a_lower_limit_of_size(tmp_path, monkeypatch):
+    paths = (XLS, write_xlsb(tmp_path / "m.xlsb", JUNE), write_ods(tmp_path / "m.ods", ""))
+    assert [read_values(open_table(path)) for path in paths] == [["1", "2"]] * 3
+    monkeypatch.setattr(limits, "OTHER_WORKBOOK_BYTES_MAX", 10)
+    for path in paths:
+        with pytest.raises(InputError, match="too large"):
+            open_table(path)
+    assert read_values(open_table(write_xlsx(tmp_path / "m.xlsx", June=JUNE))) == ["1", "2"]
 
 
 def test_impossible_count_of_strings_is_rejected(tmp_path):
@@ -305,10 +322,10 @@ def test_archive_that_is_not_a_workbook_is_named(tmp_path):
         open_table(tmp_path / "m.zip")
 
 
-def add_picture(path):
+def add_picture(path, size=13_000_000):
     """Make a workbook large enough for its size to be checked before it is read."""
     with zipfile.ZipFile(path, "a", zipfile.ZIP_DEFLATED) as archive:
-        archive.writestr("xl/media/image1.bmp", bytes(13_000_000))
+        archive.writestr("xl/media/image1.bmp", bytes(size))
 
 
 def test_only_sheets_without_a_range_have_the_lower_size_limit(tmp_path, monkeypatch):
