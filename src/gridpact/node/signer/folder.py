@@ -200,21 +200,13 @@ def unlock_successor(
     return old, unlock(new_path, passphrase)
 
 
-def add_key(folder: Path, passphrase: bytes | None, *, effort: Effort | None = None) -> Rotation:
-    """Create the next key beside the active one, and return the active key's endorsement of it.
-
-    The key stays inactive until `use_key`, because the other validators must learn it first.
-
-    Raises:
-        InputError: as for `unlock` and `new_key`.
-    """
-    return endorse_successor(folder, read_settings(folder).key, passphrase, effort)
-
-
 def endorse_successor(
     folder: Path, number: int, passphrase: bytes | None, effort: Effort | None = None
 ) -> Rotation:
-    """Return a key's statement that the next key replaces it; see `unlock_successor`."""
+    """Return a key's statement that the next key replaces it; see `unlock_successor`.
+
+    The next key stays inactive until `use_key`, because the other validators must learn it first.
+    """
     settings = read_settings(folder)
     old, new = unlock_successor(folder, number, passphrase, effort)
     data = rotation_bytes(bytes.fromhex(settings.chain), settings.name, old.public, new.public)

@@ -109,11 +109,6 @@ class LedgerTables:
         """
         return self._decode_rows(self.stream_rows(_LIVE.format("true")), known or {}, encoded)
 
-    def archived_entries(self, known: Mapping[str, Entry]) -> Iterator[tuple[str, Entry]]:
-        """Read the archived entries that are not erased; see `read_entries`."""
-        rows = self._rows(_ARCHIVED.format("true")) if self._has_archive() else []
-        return self._decode_rows(rows, known)
-
     def read_entries(
         self, known: Mapping[str, Entry] | None = None, only: str = ""
     ) -> Iterator[tuple[str, Entry]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 from tests.support.ledger_harness import VALIDATORS, genesis_with
+from tests.support.signer_keys import add_key
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.consensus.frames import build_signed_bytes
@@ -25,7 +26,6 @@ from gridpact.node.replica import (
 )
 from gridpact.node.replica.newcomers import make_newcomer
 from gridpact.node.signer import reseal, show
-from gridpact.node.signer.folder import add_key
 from gridpact.node.signer.keyfile import (
     Rotation,
     is_sealed,

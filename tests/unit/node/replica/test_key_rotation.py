@@ -8,6 +8,7 @@ import pytest
 from tests.support import governance
 from tests.support.ledger_harness import Bench, genesis_with
 from tests.support.searches import cases
+from tests.support.signer_keys import add_key
 from tests.unit.apps.cli.small_run import call
 from tests.unit.node.replica.test_membership import FOUNDERS, Consortium, open_store, run
 from tests.unit.node.replica.test_validator import until
@@ -25,7 +26,7 @@ from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
 from gridpact.node.replica import accept_rotation, retained_blocks, trusted_by
 from gridpact.node.replica.folders import rotates_on_ledger
 from gridpact.node.signer import show
-from gridpact.node.signer.folder import add_key, list_keys
+from gridpact.node.signer.folder import list_keys
 from gridpact.node.verification.anchoring import next_anchors
 from gridpact.node.verification.audit import audit_ledger
 from gridpact.node.verification.commit_proofs import check_decision, decision_bytes, prove_decision

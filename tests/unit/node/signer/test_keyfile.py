@@ -6,13 +6,14 @@ from pathlib import Path
 import msgspec
 import pytest
 from nacl.exceptions import CryptoError
+from tests.support.signer_keys import add_key
 from tests.unit.node.signer.rig import LITTLE
 
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.signer import keyfile
-from gridpact.node.signer.folder import add_key, make_key
+from gridpact.node.signer.folder import make_key
 from gridpact.node.signer.keyfile import (
     PASSPHRASE,
     change_passphrase,

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from tests.support.signer_keys import add_key
 from tests.support.waiting import HANG_S
 from tests.unit.node.signer.rig import (
     CHAIN,
@@ -34,7 +35,6 @@ from gridpact.node.signer.client import SignerClient
 from gridpact.node.signer.errors import SignerGoneError, SignerRefusedError
 from gridpact.node.signer.folder import (
     SOCKET,
-    add_key,
     allow,
     make_key,
     show,
