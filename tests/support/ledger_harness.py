@@ -12,6 +12,7 @@ from functools import cache
 from typing import TypeVar
 
 import msgspec
+from tests.support.balances import balance_violations
 
 from gridpact.core.codec import Wire, sha256
 from gridpact.core.model import (
@@ -49,7 +50,7 @@ from gridpact.ledger.app.application import (
     Candidate,
     UndecodableTransaction,
 )
-from gridpact.ledger.app.conservation import balance_violations, energy_residual_wh
+from gridpact.ledger.app.conservation import energy_residual_wh
 from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION
 from gridpact.ledger.carbon.balance import carbon_residuals

@@ -1,6 +1,7 @@
 """A real market's scheme of allowances, on a state whose days are made final by hand."""
 
 from msgspec.structs import replace
+from tests.support.balances import balance_violations
 from tests.support.ledger_harness import LENGTH_S, MARKET, OPERATOR
 from tests.support.real_market import RealBench
 
@@ -18,7 +19,6 @@ from gridpact.ledger.allowances.terms import SCHEME, AdvanceCycle
 from gridpact.ledger.allowances.types import (
     AllowanceStatement,
 )
-from gridpact.ledger.app.conservation import balance_violations
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.keys import carbon_key

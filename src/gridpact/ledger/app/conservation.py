@@ -8,7 +8,6 @@ from __future__ import annotations
 from functools import cache, partial
 
 from gridpact.core.model import Phase, SlotReadings, SlotState
-from gridpact.ledger.allowances.balance import allowance_residuals
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Account, Draft, State, owner_of
 from gridpact.ledger.rules.interfaces import Rules
@@ -73,12 +72,6 @@ def energy_residual_wh(
             net_wh += rules.compute_injection_wh(draft, market, start_s, owner_of(key), chosen)
         residual += abs(net_wh - (slot.grid_export_wh - slot.grid_import_wh))
     return residual
-
-
-def balance_violations(state: State) -> list[str]:
-    """Return a message for each violated money, escrow or allowance balance."""
-    problems = describe_residuals(money_residual_nano(state), escrow_residual_nano(state))
-    return problems + allowance_residuals(state)
 
 
 def describe_residuals(money_nano: int, escrow_nano: int) -> list[str]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import msgspec
 import pytest
+from tests.support.balances import balance_violations
 from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, UNIT, Bench, genesis_with
 
 from gridpact.core.codec import Wire
@@ -20,7 +21,6 @@ from gridpact.core.model import (
     SlotState,
 )
 from gridpact.ledger.app.conservation import (
-    balance_violations,
     energy_residual_wh,
     escrow_residual_nano,
     money_residual_nano,

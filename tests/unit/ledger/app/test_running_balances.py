@@ -2,10 +2,10 @@
 
 import pytest
 from msgspec.structs import replace
+from tests.support.balances import balance_violations
 from tests.support.ledger_harness import MARKET, SLOT, UNIT, Bench
 
 from gridpact.core.model import Phase
-from gridpact.ledger.app.conservation import balance_violations
 from gridpact.ledger.app.running_balances import RunningBalances
 
 

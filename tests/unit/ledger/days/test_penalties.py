@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
+from tests.support.balances import balance_violations
 from tests.support.bargain_harness import RULES, TRANSFERS, bid_of, bids_of, certified
 from tests.support.bilateral_harness import deal, set_limits, terms_of
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET
@@ -13,7 +14,6 @@ from tests.support.real_market import NEXT_PERIOD, PERIOD, RealBench, slot_start
 from gridpact.community.views.trading.standing import _read_day
 from gridpact.core.errors import InputError
 from gridpact.core.model import Phase, Verdict
-from gridpact.ledger.app.conservation import balance_violations
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
 from gridpact.ledger.days.corrections import divide_day
 from gridpact.ledger.days.intervals import DayReadings
