@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING
 
 import numpy as np
 import polars as pl
@@ -57,42 +57,31 @@ def timeline_at(times: Sequence[str], axis_title: str = "Time (UTC)") -> Timelin
     return Timeline(steps, length_s == SECONDS_PER_DAY, axis_title)
 
 
-def mix_figure(
-    timeline: Timeline,
-    names: Sequence[str],
-    mw_or_wh: FloatArray,
-    *,
-    unit: Literal["MW", "Wh"] = "MW",
-) -> Figure:
+def mix_figure(timeline: Timeline, names: Sequence[str], p_mw: FloatArray) -> Figure:
     """Draw the power of each source over time as stacked bars.
 
     Args:
         timeline: timeline of T steps.
         names: names of the G sources; if there are many, the smallest are merged.
-        mw_or_wh: shape (T, G), >= 0.
-        unit: unit of the values; Wh are drawn as kWh.
+        p_mw: shape (T, G), >= 0.
     """
-    scale, shown_unit = (1.0, "MW") if unit == "MW" else (1 / WH_PER_KWH, "kWh")
     data = []
-    columns, rest = _select_sources(names, mw_or_wh)
+    columns, rest = _select_sources(names, p_mw)
     colours = [*COLOURS[: len(columns) - 1], REST_COLOUR] if rest else COLOURS
     for colour, (name, values) in zip(colours, columns, strict=False):
-        drawn = bars_of(
-            timeline, escape_label(name), np.nan_to_num(scale * values).tolist(), colour
-        )
-        data.append(drawn | {"yaxis": "y", "hovertemplate": f"%{{y:.4~g}} {shown_unit}"})
+        drawn = bars_of(timeline, escape_label(name), np.nan_to_num(values).tolist(), colour)
+        data.append(drawn | {"yaxis": "y", "hovertemplate": "%{y:.4~g} MW"})
     layout = one_panel(timeline)
     layout["barmode"] = "stack"
     layout["showlegend"] = True
     layout["legend"]["traceorder"] = "normal"
-    layout["yaxis"] |= {"title": title(shown_unit), "rangemode": "tozero"}
-    column = "p_mw" if unit == "MW" else "energy_wh"
+    layout["yaxis"] |= {"title": title("MW"), "rangemode": "tozero"}
     return Figure(
         name="carbon-mix",
         label="Power of each source over time, stacked",
         data=data,
         layout=layout,
-        csv=_csv(timeline.starts, "source", names, {column: mw_or_wh}),
+        csv=_csv(timeline.starts, "source", names, {"p_mw": p_mw}),
     )
 
 

@@ -52,12 +52,11 @@ def test_a_mix_is_stacked_in_the_order_of_its_names() -> None:
 
 def test_many_sources_are_drawn_as_the_largest_and_the_rest() -> None:
     values = np.ones((3, 9)) * np.array([9, 1, 1, 8, 7, 6, 1, 5, 0.5])
-    figure = mix_figure(timeline_at(TIMES), [f"s{i}" for i in range(9)], values, unit="Wh")
+    figure = mix_figure(timeline_at(TIMES), [f"s{i}" for i in range(9)], values)
     assert [trace["name"] for trace in figure.data] == ["s0", "s3", "s4", "s5", "s7", "4 others"]
-    assert figure.data[-1]["y"] == pytest.approx([0.0035] * 3)
+    assert figure.data[-1]["y"] == pytest.approx([3.5] * 3)
     assert figure.data[-1]["marker"]["color"] == "@grid-light"
-    assert figure.layout["yaxis"]["title"]["text"] == "kWh"
-    assert table(figure.csv)[8]["energy_wh"] == "0.5"
+    assert table(figure.csv)[8]["p_mw"] == "0.5"
 
 
 def test_a_few_intensities_are_lines_with_gaps() -> None:
