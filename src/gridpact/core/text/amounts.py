@@ -85,7 +85,7 @@ def money_fixed(amount_nano: int, digits: int, *, signed: bool = False) -> str:
     return fixed(shown_nano, NANO_PER_CURRENCY, digits, signed=signed)
 
 
-def money_parts(parts_nano: Sequence[int], digits: int, *, signed: bool = False) -> tuple[str, ...]:
+def money_parts(parts_nano: Sequence[int], digits: int) -> tuple[str, ...]:
     """Format money amounts, rounded by `rounded_parts` to add up to their rounded sum.
 
     >>> money_parts([3_333_333_333, 3_333_333_333, 3_333_333_334], 2)
@@ -94,7 +94,7 @@ def money_parts(parts_nano: Sequence[int], digits: int, *, signed: bool = False)
     ('0.00', '0.01')
     """
     parts = rounded_parts(parts_nano, digits)
-    return tuple(money_fixed(part, digits, signed=signed) for part in parts)
+    return tuple(money_fixed(part, digits) for part in parts)
 
 
 def rounded_parts(parts_nano: Sequence[int], digits: int) -> tuple[int, ...]:
