@@ -111,26 +111,22 @@ def _plot(costs: Sequence[Cost], name: str, title: str, value: Callable[[Cost], 
     return draw_lines(name, title, "", ("members", title.lower()), lines, log_y=True)
 
 
-def compare_protocols(
-    sizes: Sequence[int] = SIZES,
-    protocols: Sequence[str] = PROTOCOLS,
-    progress: Progress = lambda *_: None,
-) -> Study:
+def compare_protocols(progress: Progress) -> Study:
     """Measure all protocols, with one task per protocol and group size."""
     runs = [
         (protocol, size)
-        for size in sorted(sizes, reverse=True)  # the longest first
-        for protocol in protocols
+        for size in sorted(SIZES, reverse=True)  # the longest first
+        for protocol in PROTOCOLS
         if protocol != DPOS_NAME or size <= PLAIN_MAX
     ]
     with worker_pool() as pool:
         costs = [pool.submit(measure, protocol, size, SEED) for protocol, size in runs]
-        tolerances = [pool.submit(measure_fault_tolerance, protocol) for protocol in protocols]
+        tolerances = [pool.submit(measure_fault_tolerance, protocol) for protocol in PROTOCOLS]
         tasks: list[Future[Any]] = [*costs, *tolerances]
         for number, task in enumerate(as_completed(tasks), 1):
             task.result()
             progress(number, len(tasks))
-    order = {protocol: index for index, protocol in enumerate(protocols)}
+    order = {protocol: index for index, protocol in enumerate(PROTOCOLS)}
     ordered = sorted(
         (future.result() for future in costs), key=lambda cost: (order[cost.protocol], cost.members)
     )
