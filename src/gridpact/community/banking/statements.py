@@ -63,7 +63,6 @@ def read_statements(
         ReadOptions(
             currency=currency,
             own_iban=own_iban,
-            use_defaults=False,
             mappings=mappings or {},
             is_replay=is_replay,
             **answers,
@@ -71,18 +70,19 @@ def read_statements(
     )
 
 
-def read_bank_file(path: Path) -> list[BankRow]:
+def read_bank_file(path: Path, **answers: str) -> list[BankRow]:
     """Read the booked rows of a statement in euros, in the file's order.
 
-    Unlike `read_statements`, this function does not reject dates such as 03/04/2026. It takes the
-    order in which days follow each other, or else the day first. A row that several files of an
-    archive repeat is returned once.
+    A row that several files of an archive repeat is returned once.
 
+    Args:
+        answers: the options that an error asks for, such as `date_order="dmy"` for
+            `--date-order dmy`.
     Raises:
         InputError: the file is not a statement, or rows cannot be read with certainty.
     """
     rows: dict[tuple[BankRow, int], BankRow] = {}
-    for statement in _read_path(path, ReadOptions(use_defaults=True)):
+    for statement in read_statements(path, **answers):
         # An archive can report a row in both a statement and a notification.
         repeats: Counter[BankRow] = Counter()
         for row in statement.rows:

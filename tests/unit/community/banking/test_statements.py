@@ -78,7 +78,8 @@ Date opération;Libellé;Montant
 def test_reads_the_tables_of_several_banks(tmp_path: Path, text: str, encoding: str) -> None:
     path = tmp_path / "umsaetze.csv"
     path.write_text(text, encoding=encoding)
-    rows = sorted(read_bank_file(path), key=lambda row: row.day)
+    answers = {"date_order": "dmy"} if "02/06/2026" in text else {}
+    rows = sorted(read_bank_file(path, **answers), key=lambda row: row.day)
     assert [(row.day, row.cents) for row in rows] == [
         (date(2026, 6, 2), 104_210),
         (date(2026, 6, 3), -750),
@@ -92,6 +93,22 @@ def test_an_empty_month_has_no_rows(tmp_path: Path) -> None:
     path = tmp_path / "konto.csv"
     path.write_text("Datum;Text;Betrag\n")
     assert read_bank_file(path) == []
+
+
+@pytest.mark.parametrize(
+    ("rows", "answers", "first"),
+    [
+        (["03/04/2026;a;-1.00"], {"date_order": "mdy"}, (date(2026, 3, 4), -100)),
+        (["23.04.2026;Shop;1.00"] * 5, {"direction": "out"}, (date(2026, 4, 23), -100)),
+    ],
+)
+def test_an_ambiguous_table_needs_an_answer(tmp_path, rows, answers, first):
+    path = tmp_path / "konto.csv"
+    path.write_text("\n".join(["Date;Text;Amount", *rows]))
+    with pytest.raises(InputError):
+        read_bank_file(path)
+    row = read_bank_file(path, **answers)[0]
+    assert (row.day, row.cents) == first
 
 
 def test_reads_a_workbook(tmp_path: Path) -> None:

@@ -96,7 +96,7 @@ def find_layout(rows: list[Row], name: str, options: ReadOptions) -> Layout:
         is_answered = options.is_replay or (is_chosen and options.columns)
         if is_complete(layout.mapping) and not (is_answered or is_amount_named):
             # A remembered choice is doubted only if the rows speak against it.
-            is_guess = not (is_chosen or options.use_defaults or "balance" in names)
+            is_guess = not (is_chosen or "balance" in names)
             if is_amount_a_balance(layout, entries) or (
                 is_guess and is_amount_uncertain(layout, entries)
             ):

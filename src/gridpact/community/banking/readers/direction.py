@@ -168,13 +168,14 @@ def _question_unsigned(
                 )
             )
             return rejection(rows[0].place, message)
-    amount = layout.amount_columns[0]
     is_named = "unnamed_amount" not in layout.roles
-    halves = [c for c in layout.other_columns if abs(c - amount) == 1 or not options.use_defaults]
     # An unknown amount column may be the debit half of a pair whose other half is empty.
     may_be_debits = not is_named and (
         layout.header is not None
-        or any(not any(row.cell(column).strip("0.,") for row in rows) for column in halves)
+        or any(
+            not any(row.cell(column).strip("0.,") for row in rows)
+            for column in layout.other_columns
+        )
     )
     # With both parties in every row, the direction depends on which one is the community.
     payees = {row.cell(layout.column("payee")) for row in rows}
@@ -187,7 +188,7 @@ def _question_unsigned(
     }
     # Dates, texts and positive amounts alone are also the form of a credit card statement.
     is_bare = len(rows) > _BARE_ROWS_MAX and not (
-        options.use_defaults or layout.columns("remittance", "iban", "account", "payer", "balance")
+        layout.columns("remittance", "iban", "account", "payer", "balance")
     )
     balances = layout.columns("balance") or (layout.other_columns if layout.key else ())
     may_be_debits |= not options.is_replay and _has_balance(layout, rows, balances, -1)

@@ -42,8 +42,6 @@ class ReadOptions:
     """`comma` or `point`, for amounts such as 1.250."""
     fees: str | None = None
     """Whether a table's fee column is `included` in the amount or `separate` from it."""
-    use_defaults: bool = False
-    """Whether to assume the usual date order and signs, for callers that cannot ask."""
     columns: str | None = None
     """Lines of `COLUMN=ROLE`, for a table whose names do not give its date and its amounts."""
     mappings: Mapping[str, str] = field(default_factory=dict)

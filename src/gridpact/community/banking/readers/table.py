@@ -37,7 +37,6 @@ from gridpact.community.banking.readers.table_balances import check_table
 from gridpact.community.banking.readers.vocabulary import TRANSFER_TYPES, normalize_word
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
-from gridpact.energy.tables.timestamps import month_first
 
 _DECIMAL_MARKS = {"comma": ",", "point": "."}
 _IBAN = re.compile(r"\b[A-Z]{2}\d\d(?: ?[A-Z\d]{4}){2,7}(?: ?\d{1,3})?\b")
@@ -237,8 +236,6 @@ def _read_days(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> lis
         for column in layout.columns("date", "other_dates"):
             orders = [order for order in orders if order in parse_date(row.cell(column))] or orders
     answer = options.date_order
-    if options.use_defaults:
-        answer = "mdy" if month_first(cells) else "dmy"
     if answer and answer in orders:
         orders = [answer]
     for row, cell, reading in zip(rows, cells, readings, strict=True):

@@ -356,8 +356,6 @@ def test_a_running_balance_is_read_with_the_decimal_mark_of_the_file():
     [
         ("03/04/2026;a;-1|13/04/2026;Total;", {}, date(2026, 4, 3)),
         ("03/04/2026;a;-1|04/13/2026;Total;", {}, date(2026, 3, 4)),
-        ("03/04/2026;a;-1", {"use_defaults": True}, date(2026, 4, 3)),
-        ("03/04/2026;a;-1|03/05/2026;b;-1", {"use_defaults": True}, date(2026, 3, 4)),
     ],
 )
 def test_other_rows_settle_the_order_of_day_and_month(rows, options, day):
