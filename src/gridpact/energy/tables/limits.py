@@ -28,7 +28,7 @@ UNSTATED_BYTES_MAX = 90_000_000
 OTHER_WORKBOOK_BYTES_MAX = 150_000_000
 """Unpacked size of an XLSB, XLS or ODS file, whose range only reading finds."""
 OTHER_WORKBOOK_MEMORY_BYTES_MAX = 360_000_000
-"""Memory for such a file, which holds about 2.5 million cells."""
+"""Memory for such a file, which holds about 2 million cells."""
 LINE_BYTES_MAX = 4_000_000
 ARCHIVE_FILES_MAX = 50_000
 """Files in a ZIP archive, which may be a workbook."""
