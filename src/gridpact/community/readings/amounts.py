@@ -223,6 +223,8 @@ def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals
                 reference = _select_reference(drop_covered_days(history), days)
             if reference and (warning := _find_outlier(name, direction, days, reference, usual_wh)):
                 warnings.append(warning)
+            elif reference and direction == CONSUMPTION:
+                warnings += _find_dead_days(name, days, reference, series)
         if not series:
             continue
         if not any((point_id(point), direction) in stored for point, direction, _ in series):
@@ -346,6 +348,32 @@ def _find_outlier(
         day=day,
         usual=Decimal(usual_w // 100) / 10,
     )
+
+
+def _find_dead_days(
+    name: str,
+    days: Mapping[date, DayTotal],
+    reference: Sequence[DayTotal],
+    series: Sequence[tuple[str, int, Mapping[date, DayTotal]]],
+) -> Iterator[Message]:
+    """Warn of whole days of zeros at a meter that draws energy every day.
+
+    A meter that fails during a month leaves too much energy for the check of the mean.
+    """
+    dead = {day for day, total in days.items() if not total.energy_wh}
+    # A home with a plant and a battery can draw nothing for a day, but it then feeds in.
+    for _, direction, totals in series:
+        if direction == FEED_IN:
+            dead -= {day for day, total in totals.items() if total.energy_wh}
+    if dead and _percentile([total.energy_wh for total in reference], 10) >= LOW_USUAL_WH:
+        yield Message(
+            "{name}: consumption is exactly zero on {first}; check whether the meter has failed",
+            "{name}: consumption is exactly zero on {count} days from {first} on; check whether "
+            "the meter has failed",
+            count=len(dead),
+            name=name,
+            first=min(dead),
+        )
 
 
 def _find_shift(ratios: Sequence[float]) -> Iterator[Message]:

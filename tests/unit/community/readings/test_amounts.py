@@ -80,6 +80,29 @@ def test_energy_far_from_the_usual_is_an_outlier(
     assert (result.amounts[0].outlier, len(result.outliers)) == (is_outlier, is_outlier)
 
 
+@pytest.mark.parametrize(
+    ("usual_kwh", "dead_days", "feed_in_kwh", "is_outlier"),
+    [
+        ([10] * 28, 20, 0, True),
+        ([10] * 28, 1, 0, True),
+        ([10] * 28, 0, 0, False),
+        ([10] * 28, 20, 5, False),  # a home that lives on its plant and battery
+        ([0, 0, 0, 30] * 7, 20, 0, False),  # a charger
+        ([10] * 8 + [0] * 20, 20, 0, False),  # The earlier zeros were confirmed.
+    ],
+)
+def test_a_meter_that_fails_during_a_month_is_an_outlier(
+    members, usual_kwh, dead_days, feed_in_kwh, is_outlier
+):
+    drawn, fed_in = (POINTS[0], CONSUMPTION), (POINTS[0], FEED_IN)
+    new = {
+        drawn: days(*[10] * (31 - dead_days), *[0] * dead_days, start=28),
+        fed_in: days(*[feed_in_kwh] * 31, start=28),
+    }
+    result = compare_amounts(members, new, {drawn: days(*usual_kwh)})
+    assert (result.amounts[0].outlier, len(result.outliers)) == (is_outlier, is_outlier)
+
+
 def test_a_doubling_of_all_members_is_an_outlier_but_ordinary_variation_is_not(members):
     rng = random.Random(1)
 
