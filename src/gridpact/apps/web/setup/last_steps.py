@@ -17,6 +17,7 @@ from gridpact.apps.web.office.launch.switching import list_switch_steps
 from gridpact.apps.web.office.settings import target_form
 from gridpact.apps.web.office.settings.recovery import read_new_code
 from gridpact.apps.web.setup.steps import STEPS
+from gridpact.apps.web.sign_in.auth import require_fresh_sign_in
 from gridpact.community.actions.backups.office_copy import ChooseTarget, check_choice
 from gridpact.community.actions.backups.unconfirmed_code import discard_code, find_code
 from gridpact.community.backups.targets.local_state import read_choice
@@ -45,6 +46,7 @@ def show_recovery_code(request: WebRequest) -> Response[Any]:
     if not (code := read_new_code(request)):
         next_path = context.site.setup.next_path
         return redirect(request, "/office" if next_path in {"", RECOVERY} else next_path)
+    require_fresh_sign_in(request)
     return render(request, "setup/recovery_code.html", step="review", steps=STEPS, code=code)
 
 

@@ -15,12 +15,12 @@ from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
 from litestar.types import ControllerRouterHandler
 
-from gridpact.apps.web.credentials.accounts import SIGNED_IN_S
+from gridpact.apps.web.credentials.accounts import KNOWN_S, SIGNED_IN_S
 from gridpact.apps.web.credentials.passwords import PASSWORD_LETTERS
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.proxy import ForeignRequestError
 from gridpact.apps.web.framework.rendering import make_cookie
-from gridpact.apps.web.framework.request_context import LANGUAGE, SESSION, WebRequest
+from gridpact.apps.web.framework.request_context import BROWSER, LANGUAGE, SESSION, WebRequest
 from gridpact.apps.web.framework.templating import build_environment
 from gridpact.apps.web.office.settings.controls import Day, Flag
 from gridpact.apps.web.office.settings.fields import Field, list_fields
@@ -86,7 +86,8 @@ async def create_community(request: WebRequest) -> Response[Any]:
             state.founded = founded
             await state.hand_over(founded.key, RECOVERY)
     session = make_cookie(request, SESSION, state.founded.session, SIGNED_IN_S)
-    cookies = [session, make_cookie(request, COOKIE, "", 0)]
+    browser = make_cookie(request, BROWSER, state.founded.browser, KNOWN_S)
+    cookies = [session, browser, make_cookie(request, COOKIE, "", 0)]
     return Redirect(RECOVERY, cookies=cookies, status_code=303)
 
 

@@ -45,6 +45,8 @@ class SetupResult(NamedTuple):
     key: SigningKey
     session: str
     """Token with which the office is signed in."""
+    browser: str
+    """Token of the office's browser, by which a form keeps its text over a new sign-in."""
 
 
 def check_new_folder(folder: Path) -> None:
@@ -147,9 +149,9 @@ class Wizard:
 
         def finish(aside: Path) -> None:
             key, code = unlock(aside / KEY, passphrase), new_code(aside / KEY, passphrase)
-            account, session = _open_account(aside, answers["account"], self.values["password"])
+            account, *tokens = _open_account(aside, answers["account"], self.values["password"])
             keep_code(aside, code, key, account, RECOVERY)
-            results.append(SetupResult(key, session))
+            results.append(SetupResult(key, *tokens))
 
         with TemporaryDirectory() as temporary:
             text, profile = self._write_settings(answers), self._write_profile(Path(temporary))
@@ -247,11 +249,12 @@ def _check_secret(form: Form, name: str) -> None:
         form.reject(f"{name}_again", Message("The two entries differ. Enter both again."))
 
 
-def _open_account(folder: Path, name: str, password: str) -> tuple[int, str]:
-    """Create the office's account, and return its id and the token of its first session."""
+def _open_account(folder: Path, name: str, password: str) -> tuple[int, str, str]:
+    """Create the office's account, and return its id and the tokens of its session and browser."""
     now_s = int(time.time())
     with closing(accounts.Accounts(folder / accounts.FILE)) as store:
         invitation = store.invite(name, accounts.Role.OPERATOR, "", now_s)
         passwords.accept(store, invitation, password, now_s)
         account = store.list_all()[0]
-        return account.id, store.begin_session(account, now_s)
+        session = store.begin_session(account, now_s)
+        return account.id, session, store.remember_browser(account, now_s)

@@ -35,6 +35,8 @@ from gridpact.apps.web.framework.request_context import (
 from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.words import LANGUAGES
 from gridpact.community.findings import Finding
+from gridpact.community.member_types import Person
+from gridpact.community.readings.gaps import days_with_readings
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -192,9 +194,18 @@ def require_fresh_sign_in(request: WebRequest, within_s: int = FRESH_S) -> None:
         raise NotAuthorizedException
 
 
-def guard_bank_accounts(request: WebRequest, findings: Iterable[Finding]) -> None:
-    """Require a recent sign-in if a plan's findings say that it changes a bank account."""
-    if any(finding.code == "bank_account_changed" for finding in findings):
+def guard_bank_accounts(
+    request: WebRequest, findings: Iterable[Finding], people: Iterable[Person] = ()
+) -> None:
+    """Require a recent sign-in if a plan changes a bank account, or adds one with its `people`."""
+    context = get_context(request)
+    snapshot = context.community.read()
+    stored = {(person.id, person.member.party.iban) for person in snapshot.people.values()}
+    planned = {(person.id, person.member.party.iban) for person in people}
+    # A new member can take over a producer's meter, but nobody has earned money during the setup.
+    is_in_setup = context.site.setup.next_path and not days_with_readings(snapshot.office)
+    is_added = any(iban for _, iban in planned - stored) and not is_in_setup
+    if is_added or any(finding.code == "bank_account_changed" for finding in findings):
         require_fresh_sign_in(request)
 
 

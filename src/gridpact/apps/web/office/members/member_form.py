@@ -118,7 +118,7 @@ def submit_form(request: WebRequest, use: MemberForm, form: Form) -> Response[An
         return render_form(request, use, form)
     if not form.is_valid:
         return render_form(request, use, form)
-    guard_bank_accounts(request, plan.findings)
+    guard_bank_accounts(request, plan.findings, plan.preview.update.people)
     preview = build_preview(snapshot.office, plan.preview.update)
     needs_confirmation = preview.needs_confirmation or bool(plan.questions)
     if needs_confirmation and step != "confirm":

@@ -93,7 +93,7 @@ def apply_table(request: WebRequest, key: FromPath[str]) -> Redirect:
         plan = action.plan(community.read().office, get_context(request).today)
     except InputError:  # The preview shows the problem. A job might succeed, and so skip the guard.
         return redirect(request, _locate(request, key))
-    guard_bank_accounts(request, plan.findings)
+    guard_bank_accounts(request, plan.findings, plan.preview.people)
     return start(
         request, action, _locate(request, key), version, lead_to_question(request, present)
     )

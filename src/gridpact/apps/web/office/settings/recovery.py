@@ -19,7 +19,13 @@ from gridpact.apps.web.framework.request_context import (
     get_context,
 )
 from gridpact.apps.web.office.access_log import log_change
-from gridpact.apps.web.sign_in.auth import HASHING, PASSWORD_RULE, describe_wait, require_account
+from gridpact.apps.web.sign_in.auth import (
+    HASHING,
+    PASSWORD_RULE,
+    describe_wait,
+    require_account,
+    require_fresh_sign_in,
+)
 from gridpact.community.actions.backups.office_key import decrypt_with_recovery_code, replace_key
 from gridpact.community.actions.backups.records import RECOVERY
 from gridpact.community.actions.backups.unconfirmed_code import discard_code, find_code, keep_code
@@ -107,6 +113,8 @@ def _replace_key(request: WebRequest, old: SigningKey, passphrase: bytes) -> Non
 
 
 def _render(request: WebRequest, form: Form) -> Response[str]:
+    # The page shows the new code. Its form asks too, so that no sign-in interrupts a recovery.
+    require_fresh_sign_in(request)
     context = get_context(request)
     return render(
         request,
