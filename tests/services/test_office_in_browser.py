@@ -8,16 +8,32 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page
+from tests.support import sepa_office
 from tests.support.community_folder import ADA, DAYS, FIRST, KEY, SUN, day_file, new_office, unlock
 from tests.support.served_site import serving
 from tests.support.waiting import HANG_S
 
+from gridpact import Community
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.credentials.accounts import Role
+from gridpact.community.actions.members.change_requests import RequestChange
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.other_entries import select_vouchers
 
 NOON_S = int(datetime(2027, 1, 5, 12, tzinfo=UTC).timestamp())
+LONG_NAME = "Donaudampfschifffahrtselektrizitätenhauptbetriebswerk"
+LIST_SPLIT_WORDS = r"""table => {
+  const texts = document.createTreeWalker(table, NodeFilter.SHOW_TEXT), split = [];
+  while (texts.nextNode()) {
+    for (const word of texts.currentNode.data.matchAll(/\p{L}+/gu)) {
+      const range = new Range();
+      range.setStart(texts.currentNode, word.index);
+      range.setEnd(texts.currentNode, word.index + word[0].length);
+      if (range.getClientRects().length > 1) split.push(word[0]);
+    }
+  }
+  return split;
+}"""
 
 
 @pytest.fixture
@@ -34,6 +50,15 @@ def november(tmp_path: Path) -> Path:
     path = tmp_path / "november.csv"
     path.write_text("Zeit;K1;K2\n" + "".join(day.removeprefix(head) for day in days), "utf-8")
     return path
+
+
+@pytest.fixture(scope="module")
+def bank_request(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Create a community in which a member with a mandate has asked for another account."""
+    folder = sepa_office.build_office(tmp_path_factory.mktemp("request")).folder
+    fields = {"iban": sepa_office.NEW_IBAN, "holder": LONG_NAME, "signed": "", "mandate": ""}
+    Community(folder).apply(RequestChange("m1", "bank", fields, ""))
+    return folder
 
 
 @pytest.fixture
@@ -122,3 +147,30 @@ def test_a_table_without_signs_is_booked_as_money_paid(folder: Path, phone: Page
     site.accounts.close()
     with read_database(folder) as db:
         assert [entry.cents for entry in select_vouchers(db).values()] == [-1800]
+
+
+@pytest.mark.parametrize("language", ["en", "de"])
+def test_only_an_overlong_word_is_split(
+    bank_request: Path, browser: Browser, language: str
+) -> None:
+    site = replace(open_site(bank_request, unlock(bank_request / KEY)), now_s=lambda: NOON_S)
+    token = site.accounts.begin_session(site.accounts.guest("office", Role.OPERATOR, ""), NOON_S)
+    page = browser.new_page(locale=language, viewport={"width": 390, "height": 844})
+
+    def check_table() -> None:
+        table = page.locator(".scroll").first
+        assert set(table.evaluate(LIST_SPLIT_WORDS)) == {LONG_NAME}
+        assert table.evaluate("table => table.scrollWidth <= table.clientWidth")
+
+    with serving(site) as served:
+        page.context.add_cookies([{"name": "session", "value": token, "url": served.address}])
+        page.goto(f"{served.address}/office/members/m1/edit")
+        page.fill("[name=name]", LONG_NAME)
+        page.fill("[name=to-0]", "2026-09-30")
+        with page.expect_navigation():
+            page.press("[name=name]", "Enter")
+        check_table()
+        page.goto(f"{served.address}/office/members/changes/1")
+        check_table()
+    page.close()
+    site.accounts.close()
