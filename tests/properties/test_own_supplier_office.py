@@ -6,7 +6,7 @@ from random import Random
 from tests.support.node_runs import HOUR_S, at, count_verdicts
 from tests.support.searches import cases
 from tests.support.sepa_office import configure
-from tests.support.trading_community import acknowledge_net_retail, day, found, run
+from tests.support.trading_community import day, found, run
 
 from gridpact.community.office import LEDGER, MARKET
 from gridpact.core.model import Verdict
@@ -105,7 +105,6 @@ def test_default_agents_lose_in_no_slot_against_their_own_supplier(tmp_path, mar
     office = found(tmp_path, market, "--start", DAY, *terms, table=TABLE)
     has_vat = rng.random() < 0.7
     folder = configure(office, vat='"standard"' if has_vat else '"small_business"').folder
-    acknowledge_net_retail(folder)
     prices = enter_prices(rng, folder)
     run("community", "advance", folder, "2026-12-01")
     import_readings(rng, folder)
@@ -114,7 +113,8 @@ def test_default_agents_lose_in_no_slot_against_their_own_supplier(tmp_path, mar
     first, _ = read_day(folder)
     check_slots(first, prices, vat_factor, has_transfers=market == "microgrid")
     import_readings(rng, folder)
-    run("community", "close", folder, "2026-11")
+    accept = ["--accept", "retail_without_vat"] if has_vat else []
+    run("community", "close", folder, "2026-11", *accept)
     corrected, billed = read_day(folder)
     check_slots(corrected, prices, vat_factor, has_transfers=market == "microgrid")
     assert corrected != first

@@ -100,7 +100,7 @@ def issue_by_trading(parent):
         trading_invoices.trade(folder, number + 1)
         trading_invoices.report(folder, number)
     trading_invoices.trade(folder, 33, 2)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     path = trading_invoices.write_day(parent, 29)
     path.write_text(path.read_text("utf-8").replace("00:00;1,000", "00:00;0,000", 1), "utf-8")
     run("community", "import", folder, path)

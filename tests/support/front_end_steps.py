@@ -170,12 +170,18 @@ def mark_not_executed(user, reference, day):
     assert batches_of(Office.open(user.folder))[-1].unexecuted == (reference,)
 
 
-def run_month(user, period, mail_server):
+def run_month(user, period, mail_server, *, accept):
     """Approve a period while e-mails are deferred, continue its run, and fetch a SEPA file."""
     folder, path = user.folder, f"/office/closing/{period}/run"
     command = ["run", period, "--json"]
     with defer_mail(mail_server):
-        user.do(ApproveRun(period), command, lambda pages: pages.submit(path, path), exit_code=1)
+        user.do(
+            ApproveRun(period),
+            command,
+            lambda pages: pages.submit(path, path),
+            exit_code=1,
+            accept=accept,
+        )
     assert read_runs(folder)[period].pending == ("send",)
     # The page hides this button while only deferred e-mails wait, so the route is used.
     user.do(ContinueRun(period), command, lambda pages: pages.post(f"{path}/continue"))

@@ -9,7 +9,7 @@ from unittest.mock import patch
 
 from tests.support.community_folder import day_file, join, take
 from tests.support.sepa_office import TABLE, configure
-from tests.support.trading_community import acknowledge_net_retail, init
+from tests.support.trading_community import init
 
 from gridpact import Community
 from gridpact.community.actions.settings.edits import ConfirmRestore
@@ -37,7 +37,6 @@ def build_consortium(parent, rules=6):
     path.write_text(f"sharing_from = {JUNE}\n{text}", "utf-8")
     values = {"creditor_id": '"AT61ZZZ01234567890"', "vat": '"standard"'}
     office = configure(Office.open(folder), fee_per_month=2, **values)
-    acknowledge_net_retail(folder)
     join(office, TABLE)
     take(office, day_file(parent, JUNE, ben=True))
     return folder

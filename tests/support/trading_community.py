@@ -69,12 +69,6 @@ def found(parent, market="auction", *options, table=TABLE):
     return Office.open(folder)
 
 
-def acknowledge_net_retail(folder):
-    """State in the settings that the market's retail price is meant without VAT."""
-    path = folder / SETTINGS
-    path.write_text(f'acknowledged = ["retail_without_vat"]\n{path.read_text("utf-8")}', "utf-8")
-
-
 def day_file(parent, day=FIRST, *, sun=2.0):
     """Write the grid operator's file of a day, in which Sun feeds in `sun` kWh an hour."""
     return community_folder.day_file(parent, day, sun=sun, ben=True)

@@ -7,7 +7,7 @@ from tests.support.community_folder import ADA, BEN, SUN, SUNNY
 from tests.support.document_forgeries import Sent
 from tests.support.node_runs import HOUR_S, advance, at
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN, configure
-from tests.support.trading_community import acknowledge_net_retail, day, day_file, found, run
+from tests.support.trading_community import day, day_file, found, run
 
 from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.actions.trading.roster import office_agents
@@ -40,7 +40,6 @@ def start(parent, market="auction", *options):
     """Found the community, which charges VAT and writes English, and return its folder."""
     office = found(parent, market, "--start", day(29), "--term", "wait=1d", *options, table=TABLE)
     configure(office, language='"en"', vat='"standard"', creditor_id='"AT61ZZZ01234567890"')
-    acknowledge_net_retail(office.folder)
     return office.folder
 
 
@@ -107,7 +106,8 @@ def invoice_november(parent, *options):
     report(folder, 29)
     catch_up(folder, 32, 1)
     # Most days of this month have no file.
-    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
+    accept = "--accept", "market_estimates", "--accept", "retail_without_vat"
+    run("community", "close", folder, "2026-11", *accept)
     return folder
 
 

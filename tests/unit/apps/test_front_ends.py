@@ -96,6 +96,7 @@ OF_ONE_MODE = {
         member_devices.RevokeMeterKey,
         terms.ChangeTerms,
         ChangeAllowances,
+        LeaveAsItIs,
     },
     "contracts": {SignContractStep, payments.MarkDirectInvoice, payments.MarkForSellers},
 }
@@ -167,6 +168,18 @@ def set_up(user, table):
     user.do(
         members.EditMember(fields | changes, ada.id),
         page=lambda pages: pages.submit(edit, edit, **changes, step="confirm"),
+    )
+
+
+def confirm_net_retail(user):
+    """Answer the question that a market's first invoices with VAT raise.
+
+    `accept` stores the answer and a confirmation on a page does not, so later findings differ.
+    """
+    user.do(
+        LeaveAsItIs("retail-vat"),
+        ["answer", "retail-vat", "leave", "--json"],
+        lambda pages: pages.submit("/office", ".*/leave"),
     )
 
 
@@ -692,7 +705,6 @@ def test_all_front_ends_give_equal_findings_and_records(
     others |= front_end_steps.RUN_ACTIONS  # The next test requires exactly these.
     others |= {ReleaseFiles, ReplaceCopy}  # These need partners; see test_partner_copy.py.
     others |= {ChooseTarget}  # Each front end has its own place; see cli/office/test_copy.py.
-    others |= {LeaveAsItIs}  # test_questions.py answers a question in every front end.
     others |= {ReplaceDeviceReadings}  # This needs devices; see test_device_replacement.py.
     others |= {CastVote}  # This needs five validators; see test_member_votes.py.
     earlier, results = len(select_requests(original)), []
@@ -701,6 +713,8 @@ def test_all_front_ends_give_equal_findings_and_records(
         folder, mail_server.taken = copytree(original, tmp_path / channel / "c"), []
         with open_front_end(channel, folder) as user:
             set_up(user, table)
+            if mode == "trading":
+                confirm_net_retail(user)
             bill_month(user, correction)
             collect_payments(user)
             explain_return(user)
@@ -739,7 +753,8 @@ def test_all_front_ends_give_an_equal_monthly_run(mode, original, tmp_path, mail
         folder, mail_server.taken = copytree(original, tmp_path / channel / "c"), []
         save_schedule(folder, Schedule(str(folder.with_name("backups"))))
         with open_front_end(channel, folder) as user:
-            front_end_steps.run_month(user, PERIOD, mail_server)
+            accept = ["retail_without_vat"] if mode == "trading" else []
+            front_end_steps.run_month(user, PERIOD, mail_server, accept=accept)
         kinds = {type(action) for action, _ in user.steps}
         assert kinds - {CreateBankFiles} == front_end_steps.RUN_ACTIONS
         check_channels(user)

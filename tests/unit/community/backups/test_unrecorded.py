@@ -180,7 +180,7 @@ def read_pdfs(folder, *numbers):
 
 def test_nothing_is_decided_while_the_node_catches_up(folder, monkeypatch):
     backup = back_up(folder)
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     restored = restore(backup, folder)
     before = list_ids(restored)
     monkeypatch.setattr(
@@ -198,7 +198,7 @@ def test_nothing_is_decided_while_the_node_catches_up(folder, monkeypatch):
 def test_recovered_documents_are_sent_only_on_request_and_the_rest_is_explained(folder):
     backup = back_up(folder)
     do(folder, AddManualRow("m1", 350, "Reminder"))
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     restored = restore(backup, folder)
     assert "documents of 0 periods" in run("community", "status", restored)
     outcome = do(restored, RecoverDocuments())
@@ -215,7 +215,7 @@ def test_cash_is_booked_with_a_warning_while_the_node_is_down(folder, monkeypatc
     def fail(*_, **__):
         raise NodeDownError([Problem("", "down")])
 
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     invoice = issued_documents(Office.open(folder))[0].document
     monkeypatch.setattr("gridpact.community.ledger.cache.send", fail)
     outcome = do(folder, RecordCashPayment(invoice.number, 1, invoice.issued))
@@ -227,7 +227,7 @@ def test_a_statement_is_booked_with_a_warning_while_the_node_is_down(folder, mon
     def fail(*_, **__):
         raise NodeDownError([Problem("", "down")])
 
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     invoice, before = issued_documents(Office.open(folder))[0].document, read_balances(folder)
     amount = f"{invoice.total_cents / 100:.2f}".replace(".", ",")
     path = folder.parent / "bank.csv"
@@ -259,7 +259,7 @@ def test_a_command_outlasts_a_node_that_keeps_taking_its_nonce(folder, monkeypat
 def test_a_restored_office_bills_like_one_that_lost_nothing(folder):
     do(folder, AddManualRow("m1", 350, "Reminder"))
     backup = back_up(folder)
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     do(folder, CancelDocument("2026-0003"))
     do(folder, ClosePeriod("2026-06"))
     paid_nano = book_payment(folder)
@@ -289,7 +289,7 @@ def test_a_restored_office_bills_like_one_that_lost_nothing(folder):
 
 def test_corrections_on_lost_documents_and_after_them_are_billed_once(folder):
     backup = back_up(folder)
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     import_day(folder, JUNE, sun=1.5)
     do(folder, CancelDocument("2026-0003"))
     do(folder, ClosePeriod("2026-06"))
@@ -315,7 +315,7 @@ def test_a_pdf_brings_back_rows_that_the_backup_does_not_know(folder, monkeypatc
     with monkeypatch.context() as patch:
         if not has_stored_form:  # as in the PDFs of the last release
             patch.setattr("gridpact.community.billing.pdf_files.STORED_FORM", "other.json")
-        do(folder, ClosePeriod("2026-06"))
+        do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     restored, pdfs = restore(backup, folder), read_pdfs(folder, "0001")
 
     assert do(restored, RecoverDocuments()).result == []
@@ -343,7 +343,7 @@ def test_a_pdf_brings_back_rows_that_the_backup_does_not_know(folder, monkeypatc
     "action", [WriteOff(["2026-0001"]), SetOpeningBalances("m1;10", date(2026, 6, 1))]
 )
 def test_a_manual_booking_that_is_repeated_after_a_restore_is_on_the_ledger_once(folder, action):
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     backup = back_up(folder)
     do(folder, action, accept=["large_write_off"])
     do(
@@ -359,7 +359,7 @@ def test_a_manual_booking_that_is_repeated_after_a_restore_is_on_the_ledger_once
     "steps", ["recover", "write_off recover", "recover write_off", "accept write_off recover"]
 )
 def test_a_recovered_correction_lowers_its_write_off_again(folder, real_pdfs, steps):
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     write_off = WriteOff(["2026-0001"])
     if steps == "recover":
         do(folder, write_off, accept=["large_write_off"])
@@ -402,7 +402,7 @@ def recover_all(restored, folder):
 def test_the_replacement_of_a_recovered_invoice_keeps_its_rows(
     folder, real_pdfs, fact, setting, is_repeated
 ):
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     backup = back_up(folder)
     configure(Office.open(folder), **setting)
     do(folder, CorrectPeriod("2026-06", [fact]))
@@ -448,7 +448,7 @@ def lose_row(folder):
     """Return a restored office that lacks June's documents, and Ada's manual row on them."""
     backup = back_up(folder)
     do(folder, AddManualRow("m1", 350, "Rent"))
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     return restore(backup, folder)
 
 
@@ -458,7 +458,7 @@ def test_of_all_manual_rows_only_a_new_one_is_billed_after_recovery(
 ):
     backup = back_up(folder)
     do(folder, AddManualRow("m1", 350, "Mistake"))
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     if is_withdrawn:
         for action in (CancelDocument("2026-0001"), WithdrawManualRow(1), ClosePeriod("2026-06")):
             do(folder, action)
@@ -511,7 +511,7 @@ def test_a_replacement_asks_before_it_leaves_out_an_unknown_row(folder, real_pdf
 
 
 def test_a_row_for_another_cancelled_period_survives_a_recovered_replacement(folder):
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     do(folder, AddManualRow("m1", 350, "Rent", "2026-06"))
     bill_july(folder)
     backup = back_up(folder)
@@ -521,6 +521,12 @@ def test_a_row_for_another_cancelled_period_survives_a_recovered_replacement(fol
     do(restored := restore(backup, folder), RecoverDocuments())
     assert list_ids(restored) == []
     assert list_waiting(restored) == list_waiting(folder) == [("m1", 350, "Rent")]
+
+
+def take_step(folder, action):
+    """Apply an action of a random history, in which only the first close meets a question."""
+    is_first_close = isinstance(action, ClosePeriod) and not issued_documents(Office.open(folder))
+    do(folder, action, accept=["retail_without_vat"] if is_first_close else [])
 
 
 def take_random_step(folder, rng):
@@ -537,7 +543,7 @@ def take_random_step(folder, rng):
         [WithdrawManualRow(row.id) for row in facts.manual_rows],
         list(map(CancelDocument, valid)),
     ]
-    do(folder, rng.choice(rng.choice([group for group in groups if group])))
+    take_step(folder, rng.choice(rng.choice([group for group in groups if group])))
 
 
 @seeds(1, 20)
@@ -548,7 +554,7 @@ def test_recovery_brings_back_the_manual_rows_of_any_history(folder, real_pdfs, 
     for _ in range(12):
         take_random_step(folder, rng)
     for period in ("2026-06", "2026-07"):
-        do(folder, ClosePeriod(period))
+        take_step(folder, ClosePeriod(period))
     do(restored := restore(backup, folder), AddManualRow("m1", 350, "New"))
     recover_all(restored, folder)
     assert list_ids(restored) == []
@@ -560,7 +566,7 @@ def test_recovery_brings_back_the_manual_rows_of_any_history(folder, real_pdfs, 
 
 def test_a_line_without_a_stored_row_does_not_bill_a_new_one(folder):
     do(folder, rent := AddManualRow("m1", 350, "Rent"))
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     with write_database(folder) as db:
         db.execute("DELETE FROM manual_rows")  # as after a recovery with version 0.3.0
     do(folder, rent)
@@ -570,7 +576,7 @@ def test_a_line_without_a_stored_row_does_not_bill_a_new_one(folder):
 def test_a_document_is_recovered_once_its_opening_balance_is_entered(folder, real_pdfs):
     backup, opening = back_up(folder), SetOpeningBalances("m1;10", date(2026, 6, 1))
     do(folder, opening)
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     restored, recovery = restore(backup, folder), RecoverDocuments(read_pdfs(folder, "0001"))
     assert "earlier_amount_unknown" in {item.code for item in do(restored, recovery).findings}
     assert list_adas(restored) == []
@@ -585,7 +591,7 @@ def test_a_manual_booking_warns_if_it_takes_the_place_of_a_lost_payment(folder):
         findings = action.plan(Office.open(restored), date(2026, 12, 11)).findings
         return "booking_taken_as_repeated" in {finding.code for finding in findings}
 
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     backup = back_up(folder)
     book_payment(folder)
     restored = restore(backup, folder)
@@ -605,7 +611,7 @@ def test_a_manual_booking_warns_if_it_takes_the_place_of_a_lost_payment(folder):
 
 @with_limit
 def test_an_opening_balance_does_not_hide_a_payment_that_the_books_lack(folder):
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     backup, paid_nano = back_up(folder), book_payment(folder)
     do(restored := restore(backup, folder), SetOpeningBalances("m1;10", date(2026, 6, 1)))
     assert sum_foreign_bookings(Office.open(restored)) == {"m1": paid_nano}
@@ -620,7 +626,7 @@ def test_a_file_that_is_no_document_changes_nothing(folder):
 
 def test_skipped_numbers_stay_skipped_after_a_loss(folder):
     run("community", "confirm-restore", folder, "--last-number", "2026-0100")
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     backup = back_up(folder)
     bill_july(folder)
     restored = restore(backup, folder)
@@ -681,7 +687,7 @@ def test_forged_entries_are_reversed_and_bill_nobody(folder):
     for office in (folder, honest):
         join(Office.open(office), NEW_TABLE)
         import_day(office, JUNE, sun=1.5)
-        do(office, ClosePeriod("2026-06"))
+        do(office, ClosePeriod("2026-06"), accept=["retail_without_vat"])
         bill_july(office)
     assert list_ids(folder) == []
     assert read_people(folder)[-1].id == "m5"
@@ -697,7 +703,7 @@ def test_a_member_whose_payment_only_the_ledger_has_is_not_debited_again(folder)
         files = files_for_bank(Office.open(office), datetime(2026, 8, 20, tzinfo=UTC))
         return [item.iban for batch in files.batches for item in batch.items if item.cents > 0]
 
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     backup = back_up(folder)
     assert ADA_IBAN in list_debited(folder)
     book_payment(folder)
@@ -722,7 +728,7 @@ def test_the_approval_of_a_reversal_outlasts_the_booking_of_payments(folder, bui
 
 @pytest.mark.parametrize("is_of_last_release", [False, True])
 def test_a_forged_booking_stays_listed_while_real_payments_are_booked(folder, is_of_last_release):
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     if is_of_last_release:
         with write_database(folder) as db:
             db.execute("DELETE FROM booked_payments")
@@ -738,7 +744,7 @@ def test_a_forged_booking_stays_listed_while_real_payments_are_booked(folder, is
 def test_a_close_is_completed_after_others_took_its_numbers_and_names(folder, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(Office, "write", lambda *_: None)
-        do(folder, ClosePeriod("2026-06"))
+        do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     forge_document(folder, "m2", "2026-06", 5)
     do(folder, ReverseEntries(["m2/2026-06"]), accept=["entry_reversed"])
     do(folder, ClosePeriod("2026-06"))
@@ -763,7 +769,7 @@ def test_members_who_joined_or_were_erased_after_the_backup_are_listed(folder):
     join(Office.open(restored), TABLE + f"\n5;Jo Neu;AT{'0' * 30}5;Verbrauch;01.09.2026;;;;")
     assert list_ids(restored) == []
     assert {person.member.name: person.id for person in read_people(restored)}["Jo Neu"] == "m5"
-    do(restored, ClosePeriod("2026-06"))
+    do(restored, ClosePeriod("2026-06"), accept=["retail_without_vat"])
 
 
 def test_an_office_opens_after_a_snapshot_has_skipped_its_last_block(folder):
@@ -794,7 +800,7 @@ def test_one_computer_rejects_an_outdated_database_until_it_is_recovered(tmp_pat
 def test_the_page_recovers_accepts_and_reverses(folder):
     backup = back_up(folder)
     do(folder, AddManualRow("m1", 350, "Reminder"))
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     restored = restore(backup, folder)
     forge_document(restored, "m3", "2026-09", -MILLION)
     with clicking(restored) as client:

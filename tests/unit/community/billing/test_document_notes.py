@@ -82,7 +82,7 @@ def traded(tmp_path_factory):
 def test_every_page_of_a_market_with_all_features_has_rows(traded, tmp_path, language):
     folder = shutil.copytree(traded, tmp_path / "c")
     configure(Office.open(folder), language=f'"{language}"')
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     for member in ("m1", "m2", "m3", "m4"):
         for document in list_documents(folder, member):
             for page in PdfReader(find_pdf(folder, document)).pages:
@@ -99,7 +99,7 @@ def test_every_page_of_a_market_with_all_features_has_rows(traded, tmp_path, lan
 
 def test_the_page_names_the_invoices_mean_price(traded, tmp_path):
     folder = shutil.copytree(traded, tmp_path / "c")
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     (invoice,) = list_documents(folder, "m3")
     saving = Community(folder).summarize_money("m3", NOVEMBER, date(2026, 11, 30)).saving
     assert len(saving.retail_micro_per_kwh) > 1

@@ -68,7 +68,7 @@ def test_a_member_that_only_bids_sees_its_transfer_on_pages_and_on_its_credit_no
         for path in ("/me?day=2026-11-29", "/me/trading?day=2026-11-29"):
             assert lxml.html.fromstring(client.get(path).text).xpath("//*[@id='transfer']")
     assert totals.transfer_nano == totals.earned_nano > 0
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     (note,) = (item for item in list_documents(folder, "m3") if item.kind == "self_billed")
     (row,) = note.lines
     assert (row.unit, row.net_cents) == ("piece", round(totals.transfer_nano / NANO_PER_CENT))

@@ -264,7 +264,7 @@ def test_a_markets_rows_are_divided_by_the_amounts_of_their_slots(tmp_path):
     (tmp_path / "right" / ORIGIN).unlink()  # The twin stands for another community.
     edit_settings(expected.office, vat=change_on(30))
     for own in (books, expected):
-        own.close(NOVEMBER, accept=["market_estimates"])
+        own.close(NOVEMBER, accept=["market_estimates", "retail_without_vat"])
     correct(books, change_on(30))
     trading_invoices.trade(folder, 33, 1)
     books.close(DECEMBER, accept=["market_estimates"])

@@ -5,7 +5,7 @@ from datetime import date
 
 import pytest
 from tests.support.consortium import approve_by_partners
-from tests.support.trading_community import acknowledge_net_retail, admit, run
+from tests.support.trading_community import admit, run
 from tests.support.trading_invoices import TABLE, close_december, list_documents
 from tests.support.witnessed_office import Witnessed, found_witnessed
 from tests.unit.community.governance.test_fees import (
@@ -123,8 +123,8 @@ def test_ordinary_months_leave_nothing_unexplained(traded, tmp_path, status, not
     partners = Witnessed(shutil.copytree(traded, tmp_path / "all", symlinks=True))
     folder = partners.office
     configure(folder, {VAT: status, MONTHLY: 9, ("sender", "vat_id"): "ATU12345675"})
-    acknowledge_net_retail(folder)
-    run("community", "close", folder, "2026-11")
+    accept = ["--accept", "retail_without_vat"] if status == "standard" else []
+    run("community", "close", folder, "2026-11", *accept)
     for member in ("m1", "m2"):
         run("community", "cancel", folder, list_documents(folder, member)[-1].number)
     run("community", "close", folder, "2026-11")

@@ -66,7 +66,7 @@ def test_users_see_the_numbers_and_a_restored_office_finds_later_members(tmp_pat
     folder = build_consortium(tmp_path, rules=7)
     backup, table = back_up(folder), f"{TABLE}\n4;Eva Lang;AT4;Verbrauch;01.09.2026;;;;"
     join(Office.open(folder), table)
-    do(folder, ClosePeriod("2026-06"))
+    do(folder, ClosePeriod("2026-06"), accept=["retail_without_vat"])
     assert find_numbers(folder) == []
     office = Office.open(folder)
     ada = read_people(folder)[0]

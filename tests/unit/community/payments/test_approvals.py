@@ -9,7 +9,7 @@ import pytest
 from tests.support.consortium import key_of
 from tests.support.sepa_office import ADA_IBAN, book_entries, configure
 from tests.support.site_client import connect
-from tests.support.trading_community import acknowledge_net_retail, admit, day, init, run
+from tests.support.trading_community import admit, day, init, run
 from tests.support.trading_invoices import (
     TABLE,
     catch_up,
@@ -37,6 +37,7 @@ from gridpact.node.signer.keyfile import unlock
 VALIDATORS = "--local-validators", 4
 PERIOD, DAY = "2026-11", date(2026, 12, 2)
 ESTIMATES = "--accept", "market_estimates"
+NET_RETAIL = "--accept", "retail_without_vat"
 
 
 @pytest.fixture(scope="module")
@@ -49,7 +50,6 @@ def november(tmp_path_factory):
         folder = init(parent, "auction", "--start", day(29), "--term", "wait=1d", *VALIDATORS)
     (folder / "node.json").unlink()
     configure(Office.open(folder), language='"en"', vat='"standard"', fee_per_month=3)
-    acknowledge_net_retail(folder)
     admit(folder, TABLE)
     trade(folder, 30, 12)
     report(folder, 29)
@@ -94,7 +94,7 @@ def test_an_ordinary_month_needs_no_approval_even_under_a_limit_of_zero(folder):
     for validator in (2, 3):
         run("validator", "proposal", "approve", folder, 1, "--key", key_of(folder, validator))
     assert get_limit_nano(Office.open(folder).view) == 0
-    run("community", "close", folder, PERIOD, *ESTIMATES)
+    run("community", "close", folder, PERIOD, *ESTIMATES, *NET_RETAIL)
     (invoice,) = list_documents(folder, "m1")
     assert any(line.is_fee for line in invoice.lines)
     assert all(line.vat.rate_permille == 200 for line in invoice.lines)
@@ -118,13 +118,13 @@ def test_a_close_waits_without_taking_a_number_and_finishes_once_approved(folder
     plan = ClosePeriod(PERIOD).plan(Office.open(folder), DAY)
     assert [item.code for item in plan.findings].count("approval_needed") == 1
     for _ in range(2):
-        assert "m3-1" in list_stops("community", "close", folder, PERIOD, *ESTIMATES)
+        assert "m3-1" in list_stops("community", "close", folder, PERIOD, *ESTIMATES, *NET_RETAIL)
     assert (issued_documents(Office.open(folder)), list_states(folder)) == ([], {"m3-1": "waiting"})
     assert "request m3-1" in run("community", "status", folder)
     report(folder, 29, sun=1.4)  # The office is not blocked.
     assert "validator-2" in list_stops("validator", "approval", "approve", folder, "m3-1")
     answer(folder, "approve", "m3-1")
-    run("community", "close", folder, PERIOD, *ESTIMATES)
+    run("community", "close", folder, PERIOD, *ESTIMATES, *NET_RETAIL)
     numbers = [item.document.number for item in issued_documents(Office.open(folder))]
     assert numbers == [f"2026-{serial:04}" for serial in range(1, len(numbers) + 1)]
     (booking,) = read_list(folder)["bookings"]
@@ -148,25 +148,27 @@ def test_a_close_waits_without_taking_a_number_and_finishes_once_approved(folder
 
 def test_a_rejected_row_can_be_withdrawn(folder):
     run("community", "row", "add", folder, "Ben Kern", "Wallbox", "--amount", 300)
-    list_stops("community", "close", folder, PERIOD, *ESTIMATES)
+    list_stops("community", "close", folder, PERIOD, *ESTIMATES, *NET_RETAIL)
     answer(folder, "reject", "m3-1")
-    assert "validator-2" in list_stops("community", "close", folder, PERIOD, *ESTIMATES)
+    assert "validator-2" in list_stops(
+        "community", "close", folder, PERIOD, *ESTIMATES, *NET_RETAIL
+    )
     assert list_states(folder) == {"m3-1": "rejected"}
     run("community", "row", "withdraw", folder, 1)
-    run("community", "close", folder, PERIOD, *ESTIMATES)
+    run("community", "close", folder, PERIOD, *ESTIMATES, *NET_RETAIL)
     assert [read_list(folder)[key] for key in ("requests", "bookings")] == [[], []]
 
 
 def test_the_server_continues_a_monthly_run_once_it_is_approved(folder):
     run("community", "row", "add", folder, "Ben Kern", "Wallbox", "--amount", 300)
-    assert "m3-1" in list_stops("community", "run", folder, PERIOD, *ESTIMATES)
+    assert "m3-1" in list_stops("community", "run", folder, PERIOD, *ESTIMATES, *NET_RETAIL)
     answer(folder, "approve", "m3-1")
     RunWatcher(open_site(folder, unlock(folder / KEY)), "").poll()
     assert (len(list_documents(folder, "m3")), list_states(folder)) == (1, {})
 
 
 def test_a_large_overpayment_is_in_the_books_and_holds_up_no_other_member(folder):
-    run("community", "close", folder, PERIOD, *ESTIMATES)
+    run("community", "close", folder, PERIOD, *ESTIMATES, *NET_RETAIL)
     (ada,), (ben,) = (list_documents(folder, member) for member in ("m1", "m3"))
     before = {member: read_cents(folder, member) for member in ("m1", "m3")}
     entries = [(100_000, ada.reference, ADA_IBAN), (ben.total_cents, ben.reference, "")]

@@ -16,7 +16,8 @@ def test_a_paid_invoice_leaves_only_later_trades_on_the_account(tmp_path):
     trade(folder, 30, 12)
     report(folder, 29)
     trade(folder, 33, 1)
-    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
+    accept = "--accept", "market_estimates", "--accept", "retail_without_vat"
+    run("community", "close", folder, "2026-11", *accept)
     (invoice,) = list_documents(folder, "m1")
     amount = f"{invoice.total_cents / 100:.2f}".replace(".", ",")
     path = tmp_path / "bank.csv"

@@ -14,7 +14,7 @@ from tests.support.community_folder import BEN
 from tests.support.node_runs import advance, at, count_verdicts
 from tests.support.sepa_office import configure
 from tests.support.site_client import connect
-from tests.support.trading_community import acknowledge_net_retail, admit, day, found, run
+from tests.support.trading_community import admit, day, found, run
 from tests.support.trading_invoices import (
     catch_up,
     close_december,
@@ -60,7 +60,6 @@ def build_story(parent):
     """Run November's cycle, and keep a copy of the folder from its trading window."""
     folder = found_stepped_consortium(parent, "auction", *OPTIONS)
     configure(Office.open(folder), language='"en"', vat='"standard"')
-    acknowledge_net_retail(folder)
     admit(folder, TABLE)
     terms = "--set", "per_day=2.5", "--set", "trading_days=1", "--set", "fine=100"
     proposed = show(folder, *terms)
@@ -120,7 +119,7 @@ def correct_ada(folder, kwh, *options):
 def test_trades_fines_and_refunds_reach_invoices_that_verify(story, tmp_path):
     folder = shutil.copytree(story.folder, tmp_path / "c")
     require_explained_balances(folder)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     require_explained_balances(folder)
     # A kWh less saves 3.2 kg / 24. More consumption takes the refund back, but adds no fine.
     assert correct_ada(folder, "0,000") == (6266, 1_400_000_000, 134_000_000)
@@ -153,7 +152,7 @@ def test_trades_fines_and_refunds_reach_invoices_that_verify(story, tmp_path):
 
 def test_a_late_last_day_takes_back_trades_and_banked_allowances(story, tmp_path):
     folder = shutil.copytree(story.folder, tmp_path / "c")
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     first = show(folder)["members"]
     # Ben turns out never to have taken part, and Sun to have left with the cycle.
     table = TABLE.replace("Verbrauch;29.11.", "Verbrauch;28.11.")
@@ -177,7 +176,7 @@ def test_a_late_last_day_takes_back_trades_and_banked_allowances(story, tmp_path
 
 def test_close_explains_why_a_cancelled_document_gets_no_replacement(story, tmp_path):
     folder = shutil.copytree(story.folder, tmp_path / "c")
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     (invoice,) = list_documents(folder, "m3")
     run("community", "cancel", folder, invoice.number)
     admit(folder, TABLE.replace("Verbrauch;29.11.", "Verbrauch;28.11."))
@@ -190,7 +189,7 @@ def test_close_explains_why_a_cancelled_document_gets_no_replacement(story, tmp_
 def test_a_late_last_day_also_bills_the_day_of_the_trade_again(story, tmp_path):
     folder = shutil.copytree(story.folder, tmp_path / "c")
     catch_up(folder, 35, 1)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     admit(folder, TABLE.replace("Verbrauch;29.11.", "Verbrauch;28.11."))
     assert plan_day_billing(Office.open(folder)) == []
 
@@ -279,7 +278,7 @@ def test_a_refund_follows_certificates_after_the_scheme_and_ends_with_the_first_
         if number == 29:
             show(folder, "--set", "cycle=off")
     trade(folder, 32, 4)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
 
     def read_refund_nano(kwh):
         path = write_day(tmp_path, 29)
@@ -350,7 +349,7 @@ def test_a_market_moves_to_another_design_after_a_trade_and_with_open_orders(tmp
     report(folder, 30)
     catch_up(folder, 32, 2)
     assert len(Office.open(folder).view.keys("goods-orders/")) == 2
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     run("community", "move", folder, "--market", "uniform")
     run("community", "instruct", folder, "Ada Moser", "--set", "buy_allowances_below=6")
     catch_up(folder, 33, 2)

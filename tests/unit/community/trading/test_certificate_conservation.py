@@ -76,7 +76,8 @@ def test_random_trades_and_corrections_conserve_certificates_and_money(tmp_path,
             output_wh = import_random_day(folder, rng)
             check_conservation(folder, output_wh)
         instruct_randomly(folder, rng)
-    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
+    accept = "--accept", "market_estimates", "--accept", "retail_without_vat"
+    run("community", "close", folder, "2026-11", *accept)
     trade(folder, 32, 7)
     check_conservation(folder, import_random_day(folder, rng))
     close_december(folder)

@@ -13,7 +13,7 @@ import pytest
 from msgspec.structs import replace
 from tests.support.community_folder import BEN
 from tests.support.sepa_office import configure
-from tests.support.trading_community import acknowledge_net_retail, admit, day, run
+from tests.support.trading_community import admit, day, run
 from tests.support.trading_invoices import (
     TABLE,
     close_december,
@@ -130,7 +130,7 @@ def test_a_sale_is_retired_and_invoiced_and_follows_a_correction(sold, tmp_path)
     assert read_energies(folder) == {"m1": (0, 4_000), "m3": (8_000, 0)}
     report(folder, 30, sun=0)
     trade(folder, 31, 7)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     assert list_rows(folder, "m1") == [("self_billed", 2_000, 40)]
     assert list_rows(folder, "m3") == [("invoice", 2_000, 40)]
 
@@ -153,7 +153,6 @@ def test_a_late_last_day_takes_purchases_back_with_vat_and_without_an_approval(t
     options = "--start", day(28), "--certificates=granular", "--term=wait=6h"
     folder = found_stepped_consortium(tmp_path, "auction", *options)
     configure(Office.open(folder), language='"en"', vat='"standard"')
-    acknowledge_net_retail(folder)
     admit(folder, TABLE)
     instruct(folder, "Ada Moser", "retire_certificates=false", "sell_certificates_above=20")
     instruct(folder, "Ben Kern", "buy_certificates_below=30")
@@ -161,7 +160,7 @@ def test_a_late_last_day_takes_purchases_back_with_vat_and_without_an_approval(t
         trade(folder, number + 1, 1)
         report(folder, number, sun)
     trade(folder, 31, 7)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
 
     admit(folder, TABLE.replace(f"{BEN};Verbrauch;01.12.", f"{BEN};Verbrauch;28.11."))
     trade(folder, 32, 7)
@@ -195,7 +194,7 @@ def test_one_billing_also_covers_the_day_on_which_a_refunded_trade_was_made(sold
     folder = copy(sold, tmp_path)
     report(folder, 30, sun=0)
     trade(folder, 31, 7)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     report(folder, 29, sun=0)
     assert plan_day_billing(Office.open(folder)) == []
 
@@ -230,7 +229,7 @@ def test_premiums_follow_a_correction(tmp_path):
     assert read_energies(folder) == {"m3": (2_400, 0)}
     report(folder, 30, sun=0)
     trade(folder, 31, 7)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     cents = [sum(row[2] for row in list_rows(folder, member)) for member in ("m1", "m2", "m3")]
     assert cents == [12, 12, 24]
     run("ledger", "audit", folder)
@@ -247,7 +246,8 @@ def test_premiums_of_a_day_that_is_already_billed_are_no_payments(tmp_path, monk
         trade(folder, 30, 1)
         report(folder, 29)
         trade(folder, 31, 7)
-        run("community", "close", folder, "2026-11", "--accept", "market_estimates")
+        accept = "--accept", "market_estimates", "--accept", "retail_without_vat"
+        run("community", "close", folder, "2026-11", *accept)
     trade(folder, 31, 8)
     assert read_energies(folder) == {"m1": (4_000, 0), "m3": (8_000, 0)}
     require_explained_balances(folder)

@@ -29,7 +29,8 @@ def test_a_correction_of_an_invoiced_day_names_the_options_that_follow(tmp_path,
     trade(folder, 32, 1)
     corrected = write_day(tmp_path, 29, sun=0.5)
     assert plan_notes(folder, corrected) == []
-    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
+    accept = "--accept", "market_estimates", "--accept", "retail_without_vat"
+    run("community", "close", folder, "2026-11", *accept)
 
     notes = plan_notes(folder, corrected)
     assert len(notes) == bool(topics)

@@ -140,8 +140,9 @@ def test_the_next_invoice_corrects_an_invoiced_month_with_vat(folder, tmp_path):
     assert DIFFERS in check_close(folder)
     early = shutil.copytree(folder, tmp_path / "early" / "c")
     run("community", "answer", early, ADA, "replace")
+    accept = "--accept", "device_readings_differ", "--accept", "retail_without_vat"
     for own in (early, folder):
-        run("community", "close", own, "2026-11", "--accept", "device_readings_differ")
+        run("community", "close", own, "2026-11", *accept)
     replacing = ImportReadings(write_files(folder), replace_devices=True)
     announced = replacing.plan(Office.open(folder), JANUARY).preview.changes
     assert [item.amount_nano < 0 for item in announced if item.member == "Ada Moser"] == [True]
@@ -224,7 +225,7 @@ def test_a_device_that_was_silent_for_a_day_in_all_stops_the_documents(tmp_path,
     catch_up(folder, 33)
     move_clock(JANUARY)
     if stops:
-        apply_after_stop(folder, ClosePeriod("2026-11"), "estimated_values")
+        apply_after_stop(folder, ClosePeriod("2026-11"), "estimated_values", "retail_without_vat")
     else:
-        Community(folder).apply(ClosePeriod("2026-11"))
+        Community(folder).apply(ClosePeriod("2026-11"), accept=["retail_without_vat"])
     assert list_documents(folder, "m1")

@@ -152,7 +152,7 @@ def test_a_preview_counts_days_once_if_they_are_billed_meanwhile(folder):
 
 def test_the_invoices_are_as_previewed_and_verify_offline(folder):
     drafts = preview(Office.open(folder), "2026-11", date(2026, 12, 3))
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     documents = [document for member in MEMBERS for document in list_documents(folder, member)]
     assert [item.lines for item in documents] == [d.lines for b in drafts for d in b.documents]
     _, _, credit_note, invoice, _ = documents
@@ -177,7 +177,7 @@ def test_the_invoices_are_as_previewed_and_verify_offline(folder):
 
 
 def test_nothing_from_a_rehearsal_asks_for_money_but_its_books_balance(folder):
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     office, invoice = Office.open(folder), list_documents(folder, "m1")[0]
     text, xml = read_text(folder, invoice), get_xml_from_pdf(find_pdf(folder, invoice).read_bytes())
     assert ("Rehearsal: Invoice 2026-0001" in text, "Direct debit" in text) == (True, False)
@@ -228,7 +228,8 @@ def test_penalties_have_their_own_document_without_vat(tmp_path):
     trade(folder, 30, 1)
     report(folder, 29)
     catch_up(folder, 32, 1)
-    run("community", "close", folder, "2026-11", "--accept", "market_estimates")
+    accept = "--accept", "market_estimates", "--accept", "retail_without_vat"
+    run("community", "close", folder, "2026-11", *accept)
     invoice, penalties = list_documents(folder, "m1")
     assert {line.vat.category for line in invoice.lines} == {"S"}
     assert [(line.item, line.vat.category) for line in penalties.lines] == [("penalty", "O")]
@@ -271,7 +272,7 @@ def test_the_invoices_of_a_member_add_up_to_its_ledger_bills(folder, seed):
             report(folder, number, sun=rng.randrange(3000) / 1000)
 
     correct()
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     correct()
     run("community", "cancel", folder, list_documents(folder, rng.choice(MEMBERS))[0].number)
     run("community", "close", folder, "2026-11")

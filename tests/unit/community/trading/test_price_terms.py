@@ -195,4 +195,4 @@ def test_a_market_that_was_founded_with_prices_in_euros_stops_its_documents(tmp_
     run("community", "import", folder, *(write_day(tmp_path, number) for number in (29, 30)))
     catch_up(folder, 33)
     move_clock(JANUARY)
-    apply_after_stop(folder, ClosePeriod("2026-11"), "low_price")
+    apply_after_stop(folder, ClosePeriod("2026-11"), "low_price", "retail_without_vat")

@@ -47,7 +47,7 @@ def test_a_corrected_day_is_the_same_unbilled_invoiced_and_ended(folder, open_fo
     slots = {member: history.read_slots(member, day(30)) for member in MEMBERS}
     check_slots(history, NOVEMBER)
 
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     assert history.sum_members(*NOVEMBER) == corrected
     for member, totals in corrected.items():
         documents = list_documents(folder, member)

@@ -17,7 +17,7 @@ from tests.support.community_folder import ADA, SUN, day_file, new_office, take
 from tests.support.contract_market import new_market, sign_contract
 from tests.support.sepa_office import configure
 from tests.support.tariff_settings import close_period
-from tests.support.trading_community import acknowledge_net_retail, day, found, run
+from tests.support.trading_community import day, found, run
 from tests.support.trading_invoices import (
     TABLE,
     find_pdf,
@@ -49,14 +49,13 @@ def folder(tmp_path_factory):
     options = "--start", day(30), "--term=wait=6h", "--carbon", 200
     office = found(tmp_path_factory.mktemp("figures"), "auction", *options, table=table)
     configure(office, language='"en"', vat='"standard"', fee_per_month=0.25)
-    acknowledge_net_retail(office.folder)
     trade(office.folder, 31, 1)
     path = write_day(office.folder.parent, 30)
     # In two hours, Ada feeds in more than she takes.
     path.write_text(path.read_text("utf-8").replace(";0,500", ";3,000", 2), "utf-8")
     run("community", "import", office.folder, path, "--accept", "gross_values")
     trade(office.folder, 31, 7)
-    run("community", "close", office.folder, "2026-11")
+    run("community", "close", office.folder, "2026-11", "--accept", "retail_without_vat")
     return office.folder
 
 

@@ -8,7 +8,7 @@ import lxml.html
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.sepa_office import configure
-from tests.support.trading_community import acknowledge_net_retail, admit, day, day_file, found, run
+from tests.support.trading_community import admit, day, day_file, found, run
 from tests.support.trading_invoices import (
     find_pdf,
     list_documents,
@@ -53,7 +53,6 @@ def found_market(parent, market):
     options = "--start", day(29 if is_bilateral else 30), "--term", "wait=2h", *MARKETS[market]
     office = found(parent, market, *options, table=TABLE)
     configure(office, language='"en"', vat='"standard"')
-    acknowledge_net_retail(office.folder)
     if is_bilateral:
         deliver(office.folder, 29, 2.0)
     deliver(office.folder, 30, 0.1)
@@ -84,7 +83,7 @@ def test_the_standing_shows_what_is_invoiced_and_a_correction_refunds_it(default
     parts = sun["score"]["parts"].values()
     points_micro = sum(part["value_micro"] * part["max_micro"] / 10**8 for part in parts)
     assert sun["score"]["points_micro"] == pytest.approx(points_micro, abs=10)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     for member, standing in before.items():
         (statement,) = list_statements(folder, member)
         assert statement.total_cents == round(-standing["total_nano"] / CENT)
@@ -125,7 +124,7 @@ def test_the_saving_counts_and_names_the_penalties_before_and_after_invoicing(de
         energy_cents = served.community.read().money.estimate_saving("m2", days).cents
         check(client, month, energy_cents - penalty_cents)
         assert format_cents(penalty_cents) in words_of(client.get("/me/invoices"))
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     saved_cents = json.loads(run("community", "money", folder, "m2", "--json"))["saved_cents"]
     assert saved_cents == pytest.approx(energy_cents - penalty_cents, abs=2)
     (statement,) = list_statements(folder, "m2")
@@ -170,12 +169,11 @@ def test_a_late_last_day_refunds_damages_and_fees_without_an_approval(tmp_path):
     options = "--start", day(29), "--term", "wait=2h", "--rule", "handling_fee=0.10"
     folder = found_stepped_consortium(tmp_path, "bilateral", *options)
     configure(Office.open(folder), language='"en"', vat='"standard"')
-    acknowledge_net_retail(folder)
     admit(folder, TABLE)
     deliver(folder, 29, 2.0)
     deliver(folder, 30, 0.1)
     first = read_standings(folder)
-    run("community", "close", folder, "2026-11")
+    run("community", "close", folder, "2026-11", "--accept", "retail_without_vat")
     admit(folder, TABLE.replace("30.11.2026;5", "29.11.2026;5"))
     run("community", "advance", folder, "2026-12-02T04:00")
     close(Office.open(folder), "2026-12", unlock(folder / KEY), day(64))
