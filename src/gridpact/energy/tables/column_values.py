@@ -7,6 +7,7 @@ Each reader reports invalid cells to the table, and returns a placeholder for th
 from __future__ import annotations
 
 from datetime import datetime
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -16,6 +17,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import IntervalLabel
 from gridpact.core.units import INT64_MAX, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import parse_zone
+from gridpact.energy.tables.columns import PLAIN_TEXT, Columns
 from gridpact.energy.tables.row_tables import explain_number, parse_scaled
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, require_month_first
 
@@ -25,7 +27,6 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from gridpact.core.quantize import IntArray
-    from gridpact.energy.tables.columns import Columns
 
 _INVALID = -INT64_MAX
 """Placeholder for a cell without an integer, which is outside every allowed range."""
@@ -46,8 +47,8 @@ def read_ids(table: Columns, key: str) -> pl.Series:
         integers = ids.cast(pl.Int64, strict=False)
         if not integers.has_nulls() and (integers.cast(ids.dtype) == ids).all():
             return integers
-    # One search clears the usual ids, which are printable ASCII without spaces.
-    if ids.dtype.base_type() in _TEXTS and not ids.cast(pl.String).str.contains("^[!-~]+$").all():
+    is_unchecked = ids.dtype.base_type() in _TEXTS and not table.is_plain
+    if is_unchecked and not ids.cast(pl.String).str.contains(PLAIN_TEXT).all():
         texts = ids.cast(pl.String).str.strip_chars()
         ids = texts if ids.dtype == pl.String else ids
         if (is_blank := texts == "").any():
@@ -55,7 +56,8 @@ def read_ids(table: Columns, key: str) -> pl.Series:
         advice = "has control characters; remove them"
         has_controls = texts.str.contains(r"[\p{C}\p{Z}--\x20]")
         table.report(key, has_controls, lambda row: f"{table.show(key, row)} {advice}")
-    table.report(key, ids.is_null(), lambda _: f"has no {table.names[key]}; enter it")
+    if ids.has_nulls():
+        table.report(key, ids.is_null(), lambda _: f"has no {table.names[key]}; enter it")
     return ids
 
 
@@ -66,7 +68,12 @@ def rank_ids(ids: pl.Series) -> IntArray:
         numbers = ids.cast(pl.Int128, strict=False)
         if not numbers.has_nulls():  # 7 and 007 are different ids.
             ids = pl.DataFrame({"number": numbers, "text": ids}).to_struct()
-    return ids.rank("dense").fill_null(0).to_numpy().astype(np.int64) - 1
+    return _fill_empty(ids.rank("dense"), 0) - 1
+
+
+def _fill_empty(integers: pl.Series, placeholder: int) -> IntArray:
+    filled = integers.fill_null(placeholder) if integers.has_nulls() else integers
+    return filled.to_numpy().astype(np.int64)
 
 
 def read_integers(
@@ -89,7 +96,7 @@ def read_integers(
     factor = table.factors[key]
     values = _scale_numbers(column, factor) if column.dtype.is_numeric() else _parse(column, factor)
     is_invalid = (values < allowed.start) | (values > allowed.stop - 1)
-    if default is not None:
+    if default is not None and column.has_nulls():
         is_empty = column.is_null().to_numpy()
         values = np.where(is_empty, default, values)
         is_invalid &= ~is_empty
@@ -105,7 +112,7 @@ def read_integers(
 
 def _scale_numbers(column: pl.Series, factor: int) -> IntArray:
     if column.dtype.is_integer() and factor == 1:
-        return column.cast(pl.Int64, strict=False).fill_null(_INVALID).to_numpy()
+        return _fill_empty(column.cast(pl.Int64, strict=False), _INVALID)
     if column.dtype == pl.Float32:  # A direct cast would turn 30.45 into 30.450001.
         column = column.cast(pl.String)
     scaled, nearest = _round(column.cast(pl.Float64), factor)
@@ -132,11 +139,15 @@ def _parse(column: pl.Series, factor: int) -> IntArray:
     """Parse plain numbers in bulk, and those in rarer notations one by one."""
     texts = column.cast(pl.String)
     if factor == 1:
-        values = texts.cast(pl.Int64, strict=False).fill_null(_INVALID).to_numpy(writable=True)
+        values = _fill_empty(texts.cast(pl.Int64, strict=False), _INVALID)
     else:
-        plain = texts.str.replace(",", ".", literal=True).cast(pl.Float64, strict=False)
+        plain = texts.cast(pl.Float64, strict=False)
+        if plain.null_count() > texts.null_count():
+            plain = texts.str.replace(",", ".", literal=True).cast(pl.Float64, strict=False)
         scaled, values = _round(plain, factor)
         values[~_is_exact(scaled, values)] = _INVALID
+    if np.count_nonzero(values == _INVALID) == texts.null_count():
+        return values
     rows = np.flatnonzero((values == _INVALID) & texts.is_not_null().to_numpy())
     for row, text in zip(rows.tolist(), texts.gather(rows), strict=True):
         value, is_exact = parse_scaled(text.strip(), factor)
@@ -153,7 +164,7 @@ def read_instants(table: Columns, key: str, zone: tzinfo) -> IntArray:
     """
     column = table[key]
     is_typed = isinstance(column.dtype, pl.Datetime)
-    month_first = not is_typed and require_month_first(column.cast(pl.String), table.name)
+    month_first = partial(require_month_first, column, table.name)
     clock = Clock(zone, IntervalLabel.START, 0, month_first=month_first)
     if key in table.zones:
         times = column.to_numpy().astype("datetime64[s]").astype(np.int64)

@@ -30,6 +30,8 @@ Spellings = Mapping[str, "Mapping[str, int] | Sequence[str]"]
 their factors to internal units, and only one may be present. Of other names, the first counts."""
 MISSPELT = 0.75
 """Similarity above which a column name counts as misspelt; `participant` is not `parent`."""
+PLAIN_TEXT = r"^[!-~\u00c0-\u017f]+( [!-~\u00c0-\u017f]+)*$"
+"""Words of printable ASCII and Latin letters, which need no stripping and no further check."""
 _LABELS_SHOWN = 3
 
 
@@ -68,8 +70,10 @@ class Columns:
         """Time zone of each selected column whose type has one, by key."""
         self.has_fault = np.zeros(0, np.bool_)
         """Whether a fault has been reported in each row."""
-        self._frame = pl.DataFrame()
-        self._positions = pl.Series()
+        self.is_plain = False
+        """Whether all selected cells are known to be empty or `PLAIN_TEXT`."""
+        self._frame: pl.DataFrame
+        self._positions: pl.Series
         """Each row's line in the file, or its position in the frame."""
         self._labels = getattr(data, "index", None)
         self._log = ProblemLog(self.name, self.file.row_term if self.file else "row")
@@ -89,7 +93,8 @@ class Columns:
             if key in required and key not in self.names:
                 similar = (name for name in unknown if resembles(name, key, forms))
                 hint = closest(next(iter(forms)), similar)
-                where = f" to the header in {self._name_header()}" if self.file else ""
+                line = (self.file and self.file.header_line) or 1
+                where = f" to the header in {self._log.unit} {line}" if self.file else ""
                 problems.append(
                     f"has no column {' or '.join(map(repr, forms))}{hint}; add it{where}"
                 )
@@ -103,9 +108,6 @@ class Columns:
             raise InputError([Problem(self.name, message) for message in problems])
         self._load()
         return self
-
-    def _name_header(self) -> str:
-        return f"{self._log.unit} {(self.file and self.file.header_line) or 1}"
 
     def _find(self, key: str, forms: Mapping[str, int] | Sequence[str]) -> list[str]:
         """Record the column that has one of the names, and return the faults of the header."""
@@ -127,8 +129,12 @@ class Columns:
         if self.file:
             rows, _ = self.file.compact_rows(list(self.names.values()), self._log)
             self._positions, *columns = rows.get_columns()
-            rows = pl.DataFrame(dict(zip(self.names, columns, strict=True)))
-            self._frame = rows.select(pl.all().cast(pl.String).str.strip_chars().replace("", None))
+            texts = [c.cast(pl.String).alias(k) for k, c in zip(self.names, columns, strict=True)]
+            # All cells are checked together, because each expression has a high fixed cost.
+            self.is_plain = pl.concat(texts).str.contains(PLAIN_TEXT).all()
+            self._frame = pl.DataFrame(texts)
+            if not self.is_plain:
+                self._frame = self._frame.select_seq(pl.all().str.strip_chars().replace("", None))
         else:
             self._frame = self._convert_frame()
             self._positions = pl.int_range(len(self), eager=True)
@@ -183,7 +189,7 @@ class Columns:
         index = self._labels
         if index is None or index.nlevels > 1 or not index.is_unique:
             return self._positions
-        return convert_column("index", index.to_series(), self.name).gather(self._positions)
+        return convert_column("index", index.to_series(), self.name)[self._positions]
 
     def name_row(self, row: int) -> str:
         """Name a row by its line in a file, or by its index label or position in a frame."""

@@ -64,6 +64,8 @@ def convert_column(name: str, column: Any, where: str) -> pl.Series:
 
 def _convert_pandas(column: Any) -> pl.Series:
     """Convert a pandas column. `polars.from_pandas` would need pyarrow, which is optional."""
+    if isinstance(column.dtype, np.dtype) and column.dtype.kind in "iuf":
+        return pl.Series(column.to_numpy())
     if column.dtype.name.startswith("period"):
         column = column.dt.start_time
     if column.dtype.kind == "M" and column.dtype.name.startswith(("datetime", "timestamp")):
@@ -74,8 +76,6 @@ def _convert_pandas(column: Any) -> pl.Series:
         with suppress(pl.exceptions.PolarsError):  # Polars has no zone for an offset like +05:30.
             series = series.dt.convert_time_zone(zone)
         return series
-    if isinstance(column.dtype, np.dtype) and column.dtype.kind in "iuf":
-        return pl.Series(column.to_numpy())
     if getattr(column.dtype, "storage", "") == "pyarrow":
         return pl.Series(column.array.__arrow_array__())
     values = column.tolist()

@@ -48,8 +48,10 @@ def split_distinct(column: pl.Series) -> tuple[pl.Series, NDArray[np.uint32]]:
         column = column.cast(pl.String).cast(pl.Categorical(pl.Categories.random()))
     if column.null_count():
         column = column.fill_null("")
-    distinct = column.unique(maintain_order=True)
-    keys = distinct.to_physical().to_numpy()
-    indexes = np.zeros(int(keys.max(initial=0)) + 1, dtype=np.uint32)
-    indexes[keys] = np.arange(len(keys))
-    return distinct.cast(pl.String), indexes[column.to_physical().to_numpy()]
+    keys = column.to_physical().to_numpy()
+    first_rows = np.full(int(keys.max(initial=0)) + 1, len(keys), dtype=np.uint32)
+    np.minimum.at(first_rows, keys, np.arange(len(keys), dtype=np.uint32))
+    rows = np.sort(first_rows[first_rows < len(keys)])
+    indexes = np.empty_like(first_rows)
+    indexes[keys[rows]] = np.arange(len(rows))
+    return column[pl.Series(rows)].cast(pl.String), indexes[keys]

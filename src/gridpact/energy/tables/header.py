@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from functools import lru_cache
 from typing import TYPE_CHECKING
 from unicodedata import normalize
 
@@ -167,6 +168,7 @@ def normalise_name(name: str) -> str:
     return "_".join(normalize("NFC", name).replace("\ufeff", "").casefold().split())
 
 
+@lru_cache(maxsize=256)  # Opening one table compares the same names several times.
 def compact_name(name: str) -> str:
     """Normalise a column name, and remove the spaces, line breaks and hyphens within it."""
     # The minus of "A-" or "-A" is a direction, and that of "1-12" tells it from "11-2".

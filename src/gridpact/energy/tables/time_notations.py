@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING
@@ -81,32 +82,34 @@ def parse_serial_dates(texts: pl.Series) -> IntArray:
 
 def is_compact(labels: pl.Series) -> bool:
     """Test whether a column has compact times. Some Unix times after 2030 match, but never most."""
-    sample = labels.head(100)
-    return 2 * sample.str.contains(COMPACT_TIME).sum() > (sample != "").sum()
+    sample = [text for label in labels.head(100).to_list() if (text := (label or "").strip())]
+    return 2 * sum(map(bool, map(re.compile(COMPACT_TIME).fullmatch, sample))) > len(sample)
 
 
 def split_labels(labels: pl.Series) -> tuple[pl.Series, pl.Series]:
     """Split timestamps into date and time of day, each of which has few distinct values."""
     import polars as pl
 
-    label = pl.first()
-    cut = label.str.find(_CLOCK_START).fill_null(label.str.len_bytes())
-    parts = (
-        labels.str.replace(r"^([^:]+) [-\u2013] ([0-9][0-9]?:)", "${1} ${2}")  # date - time
-        .str.replace_all(f"^{_WEEKDAY}|{_SPAN_END}", "")
-        .to_frame()
-        .select(date=label.str.slice(0, cut), rest=label.str.slice(cut))
+    parts = labels.to_frame().select(
+        pl.first()
+        .str.strip_chars()
+        .str.replace(r"^([^:]+) [-\u2013] ([0-9][0-9]?:)", "${1} ${2}")  # date - time
+        # Plain numbers are dropped too, because each differs and they are converted in bulk.
+        .str.replace_all(f"^{_WEEKDAY}|{_SPAN_END}|{UNIX_TIME}|{SERIAL_DATE}", "")
+        .str.replace(f"{_CLOCK_START}|$", "\0${0}")
+        .str.splitn("\0", 2)
     )
-    return parts["date"], parts["rest"]
+    dates, rests = parts.to_series().struct.unnest()
+    return dates, rests
 
 
-def _drop_range_ends(clocks: pl.Series) -> pl.Series:
-    """Reduce times such as 03:00-04:00 to their start, if they are ranges and not UTC offsets.
+def _drop_range_ends(clocks: list[str]) -> list[str]:
+    """Reduce distinct times such as 03:00-04:00 to their start, if they are not UTC offsets.
 
     One cell cannot tell, but the end of a range moves with its start, while an offset stays.
     """
     lengths_s: Counter[int] = Counter()
-    for match in filter(None, map(_RANGE_OR_OFFSET.fullmatch, clocks.unique().drop_nulls())):
+    for match in filter(None, map(_RANGE_OR_OFFSET.fullmatch, clocks)):
         hour, minute, end_hour, end_minute = map(int, match.groups())
         length_s = (end_hour - hour) * SECONDS_PER_HOUR + (end_minute - minute) * 60
         lengths_s[length_s % SECONDS_PER_DAY] += 1
@@ -114,7 +117,7 @@ def _drop_range_ends(clocks: pl.Series) -> pl.Series:
         # An offset moves once when the clocks change: 01:00-04:00, then 02:00-05:00.
         count_min = 2 if length_s <= SECONDS_PER_HOUR else 3
         if count >= count_min and 2 * count > lengths_s.total():
-            return clocks.str.replace(f"{RANGE_END}$", "")
+            return [re.sub(rf"{RANGE_END}\Z", "", clock) for clock in clocks]
     return clocks
 
 
@@ -127,8 +130,8 @@ def expand_year(text: str) -> int:
 class LabelParser:
     """Parser of timestamps in any notation, which knows nothing of time zones."""
 
-    month_first: bool
-    """Whether 3/4/2024 is the fourth of March."""
+    month_first: Callable[[], bool]
+    """Returns whether 3/4/2024 is the fourth of March."""
     allows_hour_24: bool
     """Whether 24:00 is valid, as it is in labels that name the end of an interval."""
 
@@ -141,31 +144,35 @@ class LabelParser:
         import polars as pl
 
         if is_compact(labels):
-            labels = labels.str.replace(COMPACT_TIME, "${1}-${2}-${3} ${4}:${5}")
+            labels = labels.str.strip_chars().str.replace(COMPACT_TIME, "${1}-${2}-${3} ${4}:${5}")
             labels = labels.str.replace(":$", ":00")
         dates, rests = split_labels(labels)
-        wall_s, date_offsets_s = self._parse_parts(dates, "")
-        clock_s, offsets_s = self._parse_parts(_drop_range_ends(rests), _ANY_DATE)
+        # One dictionary serves both parts: it begins with the dates, and ends with the times.
+        texts, codes = split_distinct(pl.concat([dates, rests]))
+        date_codes, clock_codes = codes.reshape(2, -1)
+        first_clock = int(clock_codes.min(initial=len(texts)))
+        days = texts[: int(date_codes.max(initial=0)) + 1].to_list()
+        clocks = [_ANY_DATE + clock for clock in _drop_range_ends(texts[first_clock:].to_list())]
+        wall_s, date_offsets_s = self._parse_parts(days).take(date_codes, axis=1)
+        clock_s, offsets_s = self._parse_parts(clocks).take(clock_codes - first_clock, axis=1)
         is_valid = (wall_s != NOT_A_TIME) & (clock_s != NOT_A_TIME)
         # An offset may follow a date only if no time does.
-        is_valid &= (date_offsets_s == NO_OFFSET) | (rests == "").to_numpy()
+        if (has_offset := date_offsets_s != NO_OFFSET).any():
+            is_valid &= ~has_offset | (rests == "").to_numpy()
         wall_s = np.where(is_valid, wall_s + clock_s - _ANY_DATE_S, NOT_A_TIME)
         offsets_s = np.minimum(offsets_s, date_offsets_s)
         if not is_valid.all():
-            is_unix, is_serial = (
-                labels.str.contains(pattern) for pattern in (UNIX_TIME, SERIAL_DATE)
-            )
+            labels = labels.str.strip_chars()
+            is_unix = labels.str.contains(UNIX_TIME)
+            is_serial = labels.str.contains(SERIAL_DATE)
             unix_s = labels.filter(is_unix).str.head(10).cast(pl.Int64).to_numpy()
             wall_s[is_unix.to_numpy()], offsets_s[is_unix.to_numpy()] = unix_s, 0
             wall_s[is_serial.to_numpy()] = parse_serial_dates(labels.filter(is_serial))
         return wall_s, offsets_s
 
-    def _parse_parts(self, parts: pl.Series, prefix: str) -> tuple[IntArray, IntArray]:
-        # Plain numbers are skipped here, because each differs and they are converted in bulk.
-        texts, codes = split_distinct(parts.str.replace(f"{UNIX_TIME}|{SERIAL_DATE}", "?"))
-        parsed = [self._parse_label(prefix + text) for text in texts.to_list()]
-        pairs = np.array(parsed, dtype=np.int64).reshape(-1, 2)
-        return pairs[codes, 0], pairs[codes, 1]
+    def _parse_parts(self, texts: list[str]) -> IntArray:
+        """Return the seconds and the offsets of texts, as two rows."""
+        return np.array(list(map(self._parse_label, texts)), dtype=np.int64).reshape(-1, 2).T
 
     def _parse_label(self, text: str) -> tuple[int, int]:
         match = TIMESTAMP.fullmatch(text)
@@ -198,14 +205,12 @@ class LabelParser:
             year, day = int(match["name_year"]), int(match["name_day"])
             month = _MONTHS.index(match["name"].lower()) + 1
         else:
-            year, first, second_text = (
-                expand_year(match["last"]),
-                int(match["first"]),
-                match["middle"],
-            )
+            year = expand_year(match["last"])
+            first = int(match["first"])
+            second_text = match["middle"]
             if second_text.isdecimal():
                 day, month = first, int(second_text)
-                if self.month_first and "." not in match["between"]:
+                if "." not in match["between"] and self.month_first():
                     day, month = month, day
             else:
                 name = second_text.lower()[:3]

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, date, datetime, timedelta, tzinfo
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -35,11 +35,13 @@ from gridpact.energy.tables.time_notations import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
     import polars as pl
 
     from gridpact.core.quantize import IntArray
+
+    _DateOrder = bool | Callable[[], bool]  # A function is called only if a date needs it.
 
 NOT_A_TIME = time_notations.NOT_A_TIME
 """Result of `Clock.times` for a label that is not a valid timestamp."""
@@ -103,7 +105,7 @@ def month_first(labels: Iterable[str] | pl.Series) -> bool | None:
     import polars as pl
 
     texts = labels if isinstance(labels, pl.Series) else pl.Series(list(labels), dtype=pl.String)
-    texts = split_distinct(texts)[0].str.strip_chars()
+    texts = split_distinct(texts)[0]
     if texts.str.contains("^[0-9]{4}-").all():  # The year comes first.
         return False
     dates, _ = split_labels(texts)
@@ -159,17 +161,18 @@ class Clock:
     """
 
     def __init__(
-        self, zone: tzinfo, label: IntervalLabel, reach_s: int, *, month_first: bool = False
+        self, zone: tzinfo, label: IntervalLabel, reach_s: int, *, month_first: _DateOrder = False
     ) -> None:
         self._zone, self._label = zone, label
-        self._parser = LabelParser(month_first, allows_hour_24=label is IntervalLabel.END)
+        order = cache(month_first) if callable(month_first) else lambda: month_first
+        self._parser = LabelParser(order, allows_hour_24=label is IntervalLabel.END)
         self._reach_s = reach_s if label is IntervalLabel.END else 0
         self._marked: list[datetime] = []
 
     def times(self, labels: pl.Series) -> IntArray:
         """Return each label's Unix seconds, or a negative mark if it is invalid or ambiguous."""
         texts, codes = split_distinct(labels)
-        wall_s, offsets_s = self._parser.parse(texts.str.strip_chars())
+        wall_s, offsets_s = self._parser.parse(texts)
         is_local = (wall_s != NOT_A_TIME) & (offsets_s == NO_OFFSET)
         days, day_indexes = np.unique(wall_s[is_local] // SECONDS_PER_DAY, return_inverse=True)
         offsets = (constant_offset_s(day, self._zone, self._reach_s) for day in days.tolist())

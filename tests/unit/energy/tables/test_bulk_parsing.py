@@ -28,6 +28,7 @@ def test_column_may_mix_all_notations_of_an_instant(dtype):
         "45446,0104",
     ]
     invalid = [None, "", "00:15", "2024-06-03Z 00:15", "2024-02-30 00:15", "45446.01", "ä 00:15"]
+    invalid.append("2024-06-03\0")  # This character separates date and time internally.
     times = Clock(VIENNA, IntervalLabel.START, 0).times(pl.Series(valid + invalid, dtype=dtype))
     assert times.tolist() == [1717366500] * len(valid) + [NOT_A_TIME] * len(invalid)
 

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import tzinfo
 from fractions import Fraction
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -131,9 +132,9 @@ def read_energies(table: Columns, zone: tzinfo) -> Energies:
         amounts[quantity][interval, meter] = column
     registers = {quantity: _find_registers(table, quantity, meter) for quantity in values}
     table.check()
-    labels = list(map(str, table[START].gather(first_rows)))
-    names = texts.gather(meter_rows).to_list()
-    ids = ids.gather(meter_rows)
+    labels = list(map(str, table[START][first_rows]))
+    names = texts[meter_rows].to_list()
+    ids = ids[meter_rows]
     return Energies(table.name, starts_s, labels, names, ids, amounts, present, registers)
 
 
@@ -144,8 +145,8 @@ def _read_times(table: Columns, meters: IntArray, zone: tzinfo) -> IntArray:
     labels = table[START]
     if labels.dtype == pl.Datetime:
         labels = labels.dt.strftime("%Y-%m-%d %H:%M:%S%.f")
-    labels = labels.cast(pl.String).fill_null("")
-    month_first = require_month_first(labels, table.name)
+    labels = labels.cast(pl.String)
+    month_first = partial(require_month_first, labels, table.name)
     clock = Clock(zone, IntervalLabel.START, INTERVAL_S, month_first=month_first)
     marks = clock.times(labels)
     if (marks >= 0).all():
