@@ -7,6 +7,7 @@ import warnings
 import numpy as np
 import polars as pl
 
+from gridpact.apps.api.units import convert_columns, convert_units
 from gridpact.core.arguments import PATH
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.text.amounts import HIGHEST_PRICES
@@ -31,7 +32,7 @@ def clear_contracts(  # noqa: PLR0913 - the options of the command
     contract_minutes: int | None = None,
     time_zone: str | None = None,
 ) -> dict[str, pl.DataFrame]:
-    """Settle contracts, and return the tables of `clear` in exact units.
+    """Settle contracts, and return the tables of `clear`.
 
     `clear` documents the options.
 
@@ -68,19 +69,20 @@ def clear_contracts(  # noqa: PLR0913 - the options of the command
             "export, or seller and buyer, are not swapped"
         )
         warnings.warn(message, SettingWarning, stacklevel=3)  # the caller of `clear`
+    ids = inputs.metered.ids
+    order = np.argsort(rank_ids(ids))
     return {
-        "contracts": contracts,
-        "members": _restore_ids(pl.DataFrame(members), inputs.metered.ids),
-        "scores": _restore_ids(pl.DataFrame(list_scores(settlement)), inputs.metered.ids),
+        "contracts": convert_units(contracts),
+        "members": _restore_ids(pl.DataFrame(members), ids, order),
+        "scores": _restore_ids(pl.DataFrame(list_scores(settlement)), ids, order),
         "coverage": pl.DataFrame(inputs.coverage),
     }
 
 
-def _restore_ids(table: pl.DataFrame, ids: pl.Series) -> pl.DataFrame:
-    """Give a table's participants their own type and order; its rows repeat the order of `ids`."""
-    order = np.argsort(rank_ids(ids))
+def _restore_ids(table: pl.DataFrame, ids: pl.Series, order: np.ndarray) -> pl.DataFrame:
+    """Convert a table whose rows repeat `ids`, and give these their own type and `order`."""
     rows = np.arange(table.height).reshape(-1, len(ids))[:, order].ravel()
-    return table[rows].with_columns(participant=ids.gather(rows % len(ids)))
+    return convert_columns(table[rows].to_dict() | {"participant": ids[rows % len(ids)]})
 
 
 def _warn_of_cents(retail: float) -> None:

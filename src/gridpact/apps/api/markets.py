@@ -6,24 +6,20 @@ import inspect
 import reprlib
 import warnings
 from collections.abc import Callable
-from functools import partial
+from functools import cache, partial
 from numbers import Real
 from typing import TYPE_CHECKING, Any, Literal, overload
 
 from gridpact.apps.api.bilateral import clear_contracts
 from gridpact.apps.api.microgrids import clear_window
-from gridpact.apps.api.units import convert_units
+from gridpact.apps.api.units import convert_columns
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import SlotTariff
 from gridpact.core.registry import BUILT_IN_ORDER_BOOKS, MARKETS, order_books
 from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX
 from gridpact.core.user_functions import name_market, takes_totals, using_rule
+from gridpact.markets.order_book import result_tables
 from gridpact.markets.order_book.io import explain_cents
-from gridpact.markets.order_book.result_tables import (
-    tabulate_slots,
-    tabulate_trades,
-    tabulate_unmatched,
-)
 from gridpact.markets.order_book.table_clearing import clear_table
 
 if TYPE_CHECKING:
@@ -123,7 +119,7 @@ def clear(market: str | Callable[..., Any], data: Any, **options: Any) -> dict[s
     """
     function = _choose_function(market)
     name = market if isinstance(market, str) else "a market rule"
-    required = _list_options(function)
+    required = _list_options(getattr(function, "func", function))
     problems = [
         Problem(option, f"is not an option of {name}; allowed: {', '.join(required)}")
         for option in options
@@ -136,8 +132,7 @@ def clear(market: str | Callable[..., Any], data: Any, **options: Any) -> dict[s
     ]
     if problems:
         raise InputError(problems)
-    tables = function(data, **options)
-    return {name: convert_units(table) for name, table in tables.items()}
+    return function(data, **options)
 
 
 def _choose_function(market: str | Callable[..., Any]) -> Callable[..., dict[str, pl.DataFrame]]:
@@ -160,6 +155,7 @@ def _choose_function(market: str | Callable[..., Any]) -> Callable[..., dict[str
     return functions[market]
 
 
+@cache
 def _list_options(function: Callable[..., object]) -> dict[str, bool]:
     """Return a market's options, which are keyword-only arguments, and whether each is required."""
     return {
@@ -182,9 +178,9 @@ def _clear_orders(
         depth = 3 if market in BUILT_IN_ORDER_BOOKS else 4  # the caller of `clear`
         warnings.warn(doubt, SettingWarning, stacklevel=depth)
     return {
-        "trades": tabulate_trades(table, matching),
-        "slots": tabulate_slots(table, matching),
-        "unmatched": tabulate_unmatched(table, matching),
+        "trades": convert_columns(result_tables.collect_trades(table, matching)),
+        "slots": convert_columns(result_tables.collect_slots(table, matching)),
+        "unmatched": convert_columns(result_tables.collect_unmatched(table, matching)),
     }
 
 

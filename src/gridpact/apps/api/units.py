@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import suppress
+from functools import lru_cache
 from typing import Any
 
 import polars as pl
@@ -12,6 +14,7 @@ from gridpact.energy.tables.data_frames import convert_frame
 from gridpact.simulation.reports.export.column_units import find_conversion
 
 _STATISTICS = ("mean", "low", "high")
+_find_conversion = lru_cache(maxsize=256)(find_conversion)
 
 
 def convert_units(table: Any) -> pl.DataFrame:
@@ -48,22 +51,24 @@ def convert_units(table: Any) -> pl.DataFrame:
         InputError: `table` is not a data frame, or two columns would get the same name.
     """
     frame = table if isinstance(table, pl.DataFrame) else convert_frame(table, "table")
-    columns = [_convert_column(column) for column in _convert_metrics(frame)]
+    return convert_columns({column.name: column for column in _convert_metrics(frame)})
+
+
+def convert_columns(table: dict[str, Any]) -> pl.DataFrame:
+    """Convert series or arrays by name as `convert_units` does, and make a frame of them."""
+    columns = [_convert_column(name, column) for name, column in table.items()]
+    with suppress(pl.exceptions.DuplicateError):
+        return pl.DataFrame(columns)
     old_names = defaultdict(list)
-    for old_name, column in zip(frame.columns, columns, strict=True):
+    for old_name, column in zip(table, columns, strict=True):
         old_names[column.name].append(old_name)
+    advice = "keep one of them, or rename the others"
     problems = [
-        Problem(
-            "table",
-            f"the columns {' and '.join(names)} would share the name {name}; "
-            "keep one of them, or rename the others",
-        )
+        Problem("table", f"the columns {' and '.join(names)} would share the name {name}; {advice}")
         for name, names in old_names.items()
         if len(names) > 1
     ]
-    if problems:
-        raise InputError(problems)
-    return pl.DataFrame(columns)
+    raise InputError(problems)
 
 
 def _convert_metrics(frame: pl.DataFrame) -> pl.DataFrame:
@@ -83,11 +88,13 @@ def _convert_metrics(frame: pl.DataFrame) -> pl.DataFrame:
     return frame.with_columns(pl.col("metric").replace(names), pl.col(values) / divisor)
 
 
-def _convert_column(column: pl.Series) -> pl.Series:
+def _convert_column(name: str, column: Any) -> pl.Series:
     """Convert a numeric column whose name ends in an exact unit, and return others unchanged."""
-    conversion = find_conversion(column.name)
-    if conversion is None or not (column.dtype.is_numeric() or column.dtype == pl.Null):
-        return column
+    if (conversion := _find_conversion(name)) is None:
+        return column.alias(name) if isinstance(column, pl.Series) else pl.Series(name, column)
+    if isinstance(column, pl.Series):
+        if not (column.dtype.is_numeric() or column.dtype == pl.Null):
+            return column.alias(name)
+        column = column.cast(pl.Float64).to_numpy()
     # polars would multiply by the reciprocal, and give 0.009000000000000001 kWh for 9 Wh.
-    values = column.cast(pl.Float64).to_numpy() / conversion.divisor
-    return pl.Series(conversion.rename(column.name), values, nan_to_null=True)
+    return pl.Series(conversion.rename(name), column / conversion.divisor, nan_to_null=True)

@@ -57,9 +57,10 @@ class OrderTable:
     """Whether slots are times rather than numbers."""
     empty_orders: IntArray
     """Number of each slot's orders without energy, which are skipped."""
-    labels: pl.DataFrame
-    """`order_id`, `participant`, `book`, and the optional columns that the table has. An order's
-    `rank` is its row here."""
+    labels: dict[str, pl.Series]
+    """`order_id`, `participant` and the table's optional columns, by the orders' `rank`."""
+    books: IntArray
+    """Index of each order's slot, by its `rank`."""
     bids: Orders
     offers: Orders
 
@@ -67,10 +68,6 @@ class OrderTable:
     def highest_micro_per_kwh(self) -> int:
         """The highest price of any order; 0 without orders."""
         return max(int(s.price_micro_per_kwh.max(initial=0)) for s in (self.bids, self.offers))
-
-    def list_books(self, side: Orders) -> IntArray:
-        """Return the index of each order's slot, for the bids or the offers."""
-        return self.labels["book"].to_numpy()[side.rank]
 
     def name_slots(self) -> list[str]:
         """Return each slot's number, or its start as `2024-06-01T12:00:00Z`."""
@@ -114,7 +111,7 @@ def read_orders(
         ids = pl.Series(rows) if table.file else table.list_frame_labels()
         # The earlier row wins a tie, whatever its label, as it does in a file of the same rows.
         ranks = np.arange(len(rows))
-    labels = {"order_id": ids, "participant": read_ids(table, "participant"), "book": book}
+    labels = {"order_id": ids, "participant": read_ids(table, "participant")}
     is_bid = read_sides(table)
     price, limit = _read_prices(table, is_bid)
     remedy = "give milliseconds since 1970-01-01 UTC, or nothing"
@@ -123,7 +120,7 @@ def read_orders(
     if "limit" in table:
         labels["limit_micro_per_kwh"] = pl.Series(limit).set(table["limit"].is_null(), None)
     if "submitted" in table:
-        labels["submitted_ms"] = submitted_ms
+        labels["submitted_ms"] = pl.Series(submitted_ms)
 
     queue = np.argsort(book * len(rows) + ranks)
     sides = []
@@ -132,25 +129,30 @@ def read_orders(
         side = queue[rank]
         columns = price[side], energy_wh[side], limit[side], submitted_ms[side], rank
         sides.append(ValidOrders(*columns, book=book[side]))
-    slots = slots.gather(firsts).alias("slot")
+    slots = slots[pl.Series(firsts)].alias("slot")
+    labels = {name: column[pl.Series(queue)] for name, column in labels.items()}
     return OrderTable(
-        table.name, slots, slot_numbers, in_time, empty_orders, pl.DataFrame(labels)[queue], *sides
+        table.name, slots, slot_numbers, in_time, empty_orders, labels, book[queue], *sides
     )
 
 
 def read_slots(table: Columns, zone: tzinfo) -> tuple[pl.Series, IntArray, bool]:
     """Return each row's slot as given and as a number or Unix seconds, and whether it is a time."""
     slots = table["slot"]
-    if slots.dtype.is_temporal():
+    if slots.dtype.is_temporal() or _is_time(str(slots[0])):
         return slots, read_instants(table, "slot", zone), True
     texts, codes = split_distinct(slots)
     values = [whole_number(text.strip()) for text in texts]
-    if any(n is None and looks_like_a_time(t) for n, t in zip(values, texts, strict=True)):
+    if None in values and any(map(_is_time, texts)):
         return slots, read_instants(table, "slot", zone), True
     numbers = np.array([-1 if n is None or abs(n) > INT64_MAX else n for n in values])[codes]
     fault = "is neither a time nor a number from 0; write 2024-06-01T12:00:00Z, or a whole number"
     table.report("slot", numbers < 0, lambda row: f"{table.show('slot', row)} {fault}")
     return slots if (numbers < 0).any() else read_ids(table, "slot"), numbers, False
+
+
+def _is_time(slot: str) -> bool:
+    return looks_like_a_time(slot) and whole_number(slot.strip()) is None  # 20240601 is a number.
 
 
 def rank_orders(table: Columns, ids: pl.Series) -> IntArray:
@@ -172,7 +174,11 @@ def rank_orders(table: Columns, ids: pl.Series) -> IntArray:
 
 def read_sides(table: Columns) -> BoolArray:
     """Return whether each order is a bid."""
-    texts, codes = split_distinct(table["side"])
+    sides = table["side"].cast(pl.String)
+    is_bid: BoolArray = (sides == "bid").to_numpy()
+    if not sides.has_nulls() and (is_bid | (sides == "offer").to_numpy()).all():
+        return is_bid
+    texts, codes = split_distinct(sides)
     names = [text.strip().casefold() for text in texts]
     table.report(
         "side",
@@ -182,8 +188,7 @@ def read_sides(table: Columns) -> BoolArray:
             "write bid to buy, offer to sell"
         ),
     )
-    is_bid: BoolArray = np.array([name == "bid" for name in names], np.bool_)[codes]
-    return is_bid
+    return np.array([name == "bid" for name in names], np.bool_)[codes]
 
 
 def _read_prices(table: Columns, is_bid: BoolArray) -> tuple[IntArray, IntArray]:

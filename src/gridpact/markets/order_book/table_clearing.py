@@ -82,13 +82,13 @@ def _match_each(table: OrderTable, market: str, tie: str, tariff: SlotTariff | N
 
 def _find_firsts(table: OrderTable, side: Orders) -> IntArray:
     """Return the row of one side at which each slot begins, and the end of the last."""
-    return table.list_books(side).searchsorted(np.arange(len(table.slots) + 1))
+    return table.books[side.rank].searchsorted(np.arange(len(table.slots) + 1))
 
 
 def _split(table: OrderTable, side: Orders, senders: Sequence[Senders]) -> Iterator[Orders]:
     """Yield one side of each slot's book, with its senders, and with ranks from 0 in each book."""
-    names = tuple(map(str, table.labels["participant"].gather(side.rank).to_list()))
-    ranks = side.rank - table.labels["book"].to_numpy().searchsorted(table.list_books(side))
+    names = tuple(map(str, table.labels["participant"][side.rank].to_list()))
+    ranks = side.rank - table.books.searchsorted(table.books[side.rank])
     columns = side.price_micro_per_kwh, side.energy_wh, side.limit_micro_per_kwh, side.submitted_ms
     bounds = pairwise(_find_firsts(table, side).tolist())
     for book, (first, last) in zip(senders, bounds, strict=True):

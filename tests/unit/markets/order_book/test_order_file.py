@@ -40,7 +40,7 @@ def read(tmp_path: Path, content: str | bytes) -> list[Book]:
         sides = []
         for side in (table.bids, table.offers):
             rows = side.book == book
-            labels = table.labels[side.rank[rows]]
+            labels = {name: column[side.rank[rows]] for name, column in table.labels.items()}
             columns = [getattr(side, name)[rows].tolist() for name in COLUMNS]
             sides += [tuple(labels["order_id"]), tuple(labels["participant"])]
             sides.append(list(zip(*columns, strict=True)))

@@ -69,7 +69,7 @@ def _build_command(name: str) -> Callable[..., None]:
         import polars as pl
 
         from gridpact.energy.tables.writer import write_table
-        from gridpact.markets.order_book.result_tables import tabulate_slots, tabulate_trades
+        from gridpact.markets.order_book.result_tables import collect_slots, tabulate_trades
         from gridpact.markets.order_book.table_clearing import clear_table
 
         table, matching = clear_table(file, name, tie, time_zone, ("--tie", "--time-zone"))
@@ -81,7 +81,7 @@ def _build_command(name: str) -> Callable[..., None]:
                 output.parent.mkdir(exist_ok=True)
             rows = _tabulate_file(trades)
             write_table(output, rows if len(table.slots) > 1 else rows.drop("slot"))
-        slots = tabulate_slots(table, matching).to_dicts()
+        slots = pl.DataFrame(collect_slots(table, matching)).to_dicts()
         if as_json:
             print_json({"file": str(file), "market": name, "tie": tie, "slots": slots})
             return
