@@ -121,7 +121,7 @@ def evaluate_solution(
     balance: FloatArray,
 ) -> Solution:
     """Build a `Solution` with the costs, residuals and gap of a solver's result."""
-    plan = np.clip(plan, programme.lower, programme.upper)
+    plan = np.minimum(np.maximum(plan, programme.lower), programme.upper)
     rows, traded = rows_of(programme, plan)
     missing = max(np.abs(programme.constants - rows).max(), np.abs(traded).max())
     costs = programme.costs(plan)
@@ -156,7 +156,7 @@ def _bounds(programme: Programme, reduced: FloatArray, duals: FloatArray) -> Flo
     """
     best = np.where(reduced > 0, programme.lower, programme.upper)
     np.divide(-reduced, programme.curvature, out=best, where=programme.curvature > 0)
-    best = best.clip(programme.lower, programme.upper)
+    best = np.minimum(np.maximum(best, programme.lower), programme.upper)
     minima = best * (reduced + 0.5 * programme.curvature * best)
     own = (duals * programme.constants).sum(axis=2) + programme.shortage
     bounds: FloatArray = own.sum(axis=1) + minima.sum(axis=(1, 2))
@@ -172,13 +172,14 @@ def scales_each(programme: Programme) -> tuple[FloatArray, FloatArray]:
     """
     moves = programme.upper > programme.lower
     price = np.abs(programme.cost) + programme.curvature * programme.upper
-    prices = price.max(axis=(1, 2), where=moves, initial=0.0)
-    content = programme.upper[..., Column.CONTENT].max(axis=1)
-    energies = np.delete(programme.upper, Column.CONTENT, axis=2).max(axis=(1, 2))
-    energies = np.where(energies > 0.0, energies, content)
+    prices = np.where(moves, price, 0.0).max(axis=(1, 2))
+    peaks = programme.upper.max(axis=1)
+    energies = np.delete(peaks, Column.CONTENT, axis=1).max(axis=1)
+    energies = np.where(energies > 0.0, energies, peaks[:, Column.CONTENT])
     return np.where(prices > 0.0, prices, 1.0), np.where(energies > 0.0, energies, 1.0)
 
 
+@lru_cache(maxsize=4)
 def scales(programme: Programme) -> tuple[float, float]:
     """Return the highest price (currency per kWh) and largest energy (kWh) of all microgrids."""
     prices, energies = scales_each(programme)

@@ -80,19 +80,19 @@ class _PresolvedForm:
         self.free = form.upper > form.lower
         # Both matrices are built from their arrays: for a day of a few microgrids, SciPy's
         # conversions between formats take longer than the solver.
-        matrix = form.matrix[:, self.free]
-        count = matrix.shape[1]
-        self.filled = np.bincount(matrix.indices, minlength=len(form.constants)) > 0
-        rows = (np.cumsum(self.filled) - 1)[matrix.indices]
-        self.matrix = sparse.csc_matrix(
-            (matrix.data, rows, matrix.indptr), shape=(self.filled.sum(), count)
-        )
+        lengths = np.diff(form.matrix.indptr)
+        entries = np.flatnonzero(self.free.repeat(lengths))
+        starts = np.append(0, lengths[self.free]).cumsum(dtype=np.int32)
+        count = len(starts) - 1
+        rows = form.matrix.indices[entries]
+        self.filled = np.bincount(rows, minlength=len(form.constants)) > 0
+        arrays = form.matrix.data[entries], self.filled.cumsum(dtype=np.int32)[rows] - 1, starts
+        self.matrix = sparse.csc_matrix(arrays, shape=(np.count_nonzero(self.filled), count))
         curvature = form.curvature[self.free]
-        curved = np.flatnonzero(curvature)
-        starts = np.searchsorted(curved, np.arange(count + 1))
-        self.curvature = sparse.csc_matrix(
-            (curvature[curved], curved, starts), shape=(count, count)
-        )
+        curved = np.flatnonzero(curvature != 0.0)
+        starts = np.append(0, curvature != 0.0).cumsum(dtype=np.int32)
+        arrays = curvature[curved], curved.astype(np.int32), starts
+        self.curvature = sparse.csc_matrix(arrays, shape=(count, count))
         fixed = np.where(self.free, 0.0, form.lower)
         self.constants = (form.constants - form.matrix @ fixed)[self.filled]
         self.cost = form.cost[self.free]
