@@ -191,13 +191,15 @@ def collect_gains(table: SweepTable, name: str, currency: str) -> SweepGains:
         import_peak_change_w=pl.col("import_peak_w") - pl.col("import_peak_without_market_w"),
     )
     settings = [field for field in fields if field != SEED]
+    seeds = runs[SEED].n_unique() if SEED in fields else 1
     summary = pl.concat(
         [
-            _average_over_seeds(groups, [*settings, "group"], GROUP_METRICS),
-            _average_over_seeds(peaks, [*settings, "group"], PEAK_METRICS),
+            _average_over_seeds(groups, [*settings, "group"], GROUP_METRICS, seeds),
+            _average_over_seeds(peaks, [*settings, "group"], PEAK_METRICS, seeds),
         ]
     )
-    member_summary = _average_over_seeds(members, [*settings, "participant"], ["difference_nano"])
+    member_keys = [*settings, "participant"]
+    member_summary = _average_over_seeds(members, member_keys, ["difference_nano"], seeds)
     if settings:
         summary = summary.sort(settings, maintain_order=True)
     varied = tuple(runs.columns[: len(table.fields)])
@@ -235,11 +237,12 @@ def _describe_group(members: pl.DataFrame) -> dict[str, object]:
 
 
 def _average_over_seeds(
-    frame: pl.DataFrame, keys: Sequence[str], metrics: Sequence[str]
+    frame: pl.DataFrame, keys: Sequence[str], metrics: Sequence[str], seeds: int
 ) -> pl.DataFrame:
     """Return the mean and confidence interval of each metric over the rows with equal keys.
 
-    The sample is the seeds, never the members: those of one run depend on each other.
+    The sample is the seeds, never the members: those of one run depend on each other. A mean is
+    empty unless all `seeds` have a value, because the missing runs may be the worst ones.
     """
     value = pl.col("value")
     moments = (
@@ -247,6 +250,7 @@ def _average_over_seeds(
         .unpivot(list(metrics), index=list(keys), variable_name="metric")
         .group_by(*keys, "metric", maintain_order=True)
         .agg(seeds=value.count().cast(pl.Int64), mean=value.mean(), deviation=value.std())
+        .with_columns(mean=pl.when(pl.col("seeds") == seeds).then("mean"))
     )
     rows = moments.select("metric", "seeds", "mean", "deviation").iter_rows()
     ends = [_compute_interval(*row) for row in rows]
@@ -255,9 +259,9 @@ def _average_over_seeds(
 
 
 def _compute_interval(
-    metric: str, seeds: int, mean: float, deviation: float
+    metric: str, seeds: int, mean: float | None, deviation: float
 ) -> tuple[float, float] | tuple[None, None]:
-    if (factor := compute_margin_factor(seeds)) is None:
+    if mean is None or (factor := compute_margin_factor(seeds)) is None:
         return None, None
     margin = deviation * factor
     if metric in SHARE_MAX:

@@ -75,7 +75,7 @@ def render_sweep(summary: pl.DataFrame, name: str, currency: str, warning: str) 
         )
         for key, (heading, text, series) in charts.items()
     ]
-    if not any(combination.scale(LOSING).mean for combination in shown):
+    if all(combination.scale(LOSING).mean == 0 for combination in shown):
         sections[2] = Section("losing", "Who loses", tag("p", "Nobody is worse off in these runs."))
     sections.append(Section("figures", "All figures", _render_tables(fields, shown, currency)))
     lead = (

@@ -7,7 +7,7 @@ from itertools import groupby
 from textwrap import fill
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.core.text.amounts import counted, real_text
+from gridpact.core.text.amounts import real_text
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.simulation.comparison.statistics import ALL_MEMBERS, SHARE_MAX
 
@@ -115,11 +115,14 @@ def split_summary(summary: pl.DataFrame) -> tuple[list[str], list[Combination]]:
 
 def explain_intervals(combinations: Sequence[Combination]) -> str:
     """Explain the basis of the intervals, or why there are none."""
-    fewest, most = (choose(c.seeds for c in combinations) for choose in (min, max))
-    if most == 1:
+    if any(combination.scale(GAIN).mean is None for combination in combinations):
+        return (
+            "Figures are means over the seeds, with their 95 % confidence intervals, or n/a if a "
+            "seed's run is missing. Repeat the sweep with all values and all seeds to fill them."
+        )
+    if (seeds := combinations[0].seeds) == 1:
         return "Each figure is from one run. Vary the seed to get confidence intervals."
-    seeds = counted(most, "seed") if fewest == most else f"{fewest:,} to {most:,} seeds"
-    text = f"Figures are means over {seeds}, with their 95 % confidence intervals."
+    text = f"Figures are means over {seeds:,} seeds, with their 95 % confidence intervals."
     estimates = (c.scale(metric) for c in combinations for metric in (COST, GAIN, GINI, PEAK))
     if all(estimate.low == estimate.high for estimate in estimates):
         text += " The seed changes nothing here, so the intervals say nothing about uncertainty."

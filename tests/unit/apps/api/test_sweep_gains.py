@@ -18,7 +18,7 @@ from tests.unit.apps.cli.small_run import write_scenario
 
 import gridpact
 from gridpact.apps.api import comparison
-from gridpact.apps.api.sweep_table import MEMBERS
+from gridpact.apps.api.sweep_table import INPUTS, MEMBERS
 from gridpact.core.errors import InputError
 from gridpact.simulation.comparison.metrics import UNEQUAL_TERMS
 from gridpact.simulation.comparison.rows import measures_of
@@ -300,3 +300,27 @@ def test_a_comparison_with_price_series_trades_nothing_without_a_market(tmp_path
     assert (without.traded_wh, set(without.gains_nano.values())) == (0, {0})
     saved_nano = without.paid_nano - auction.paid_nano + auction.final_energy_nano
     assert auction.gain_nano == saved_nano + auction.received_nano - without.received_nano != 0
+
+
+def test_a_mean_is_empty_if_the_run_of_a_seed_is_missing(street, gains, tmp_path):
+    out = shutil.copytree(street / "out", tmp_path / "out")
+    extended = gridpact.sweep_gains(street, {SHARE: [50, 75], "seed": [1, 2]}, out=out, jobs=1)
+    for name in ("summary", "member_summary"):
+        table = getattr(extended, name)
+        assert set(table.filter(pl.col(SHARE) == 75).select("mean", "low", "high").rows()) == {
+            (None, None, None)
+        }
+        assert_frame_equal(table.filter(pl.col(SHARE) < 75), getattr(gains, name))
+    incomplete = replace(extended, summary=extended.summary.filter(pl.col(SHARE) == 75))
+    page = incomplete.write_page(tmp_path / "page").read_text(encoding="utf-8")
+    assert "Nobody is worse off" not in page
+    assert "n/a" in format_summary(incomplete.summary, "EUR")
+
+
+def test_a_mean_is_empty_if_a_seed_has_no_value(street, gains, tmp_path):
+    out = shutil.copytree(street / "out", tmp_path / "out")
+    file = out / MEMBERS / f"{gains.runs[INPUTS][-1]}.parquet"
+    pl.read_parquet(file).with_columns(pl.col("difference_nano") * 0).write_parquet(file)
+    summary = gridpact.sweep_gains(street, GRID, out=out, jobs=1).summary
+    gini = summary.filter(pl.col(SHARE) == 50, group="all members", metric="gini")
+    assert gini.select("seeds", "mean", "low", "high").row(0) == (2, None, None, None)
