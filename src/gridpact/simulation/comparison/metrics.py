@@ -18,6 +18,7 @@ from gridpact.simulation.reports.export.columns import DELIVERED_WH
 from gridpact.simulation.reports.export.tables import START
 from gridpact.simulation.reports.physics import CarbonTotals, clear_if_unsolved, sum_in_order
 from gridpact.simulation.reports.timeline import Timeline, build_timeline
+from gridpact.simulation.reports.totals import has_export_registers
 from gridpact.simulation.reports.winners import change_of
 from gridpact.simulation.runner.baseline import describe_netting
 
@@ -106,6 +107,8 @@ class MarketDay:
     spilled_wh: int = 0
     warnings: tuple[str, ...] = ()
     """Warnings about settings without effect, rejected bids and missed storage targets."""
+    is_consumption_known: bool = True
+    """False if a member's meter registers hide the generation that it uses itself."""
 
     @property
     def gain_nano(self) -> int:
@@ -130,8 +133,8 @@ class MarketDay:
 
     @property
     def self_sufficiency_permille(self) -> int | None:
-        """Share of consumption that was not bought from the grid; None without consumption."""
-        if self.load_wh == 0:
+        """Share of consumption not bought from the grid; None if consumption is 0 or unknown."""
+        if self.load_wh == 0 or not self.is_consumption_known:
             return None
         return 1000 - round(1000 * self.grid_import_wh / self.load_wh)
 
@@ -192,6 +195,7 @@ def market_day(study: Study, market: str) -> MarketDay:
     scenario, slots, grid = study.scenario, study.slots, study.grid_slots
     gains_nano = {account.participant_id: account.difference_nano for account in study.accounts}
     owners = {m.participant_id for m in scenario.members if m.pv_column or m.plant.column}
+    consumers = [member for member in scenario.members if member.load_column]
     later_wh = pl.col("traded_wh") - pl.col("contracted_wh")  # null under firm settlement
     totals = slots.select(
         pl.sum("orders", "load_wh", "grid_import_wh", "curtailed_wh", "spilled_wh"),
@@ -246,6 +250,7 @@ def market_day(study: Study, market: str) -> MarketDay:
         spilled_wh=totals["spilled_wh"],
         # A comparison explains foresight in a note of its own.
         warnings=tuple(text for text in study.warnings if text != FORESIGHT),
+        is_consumption_known=not has_export_registers(consumers),
     )
 
 

@@ -146,7 +146,7 @@ def _build_money_measures(currency: str) -> tuple[Measure, ...]:
             "Self-sufficiency",
             "%",
             "part of consumption that was not billed as import from the grid; it depends on the "
-            "settlement, and meter registers omit the generation that a home uses itself",
+            "settlement, and is unknown if meter registers omit a home's own use of its generation",
             lambda day: _format_permille(day.self_sufficiency_permille, 10, 1),
         ),
         Measure(

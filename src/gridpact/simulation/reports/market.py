@@ -41,7 +41,7 @@ from gridpact.simulation.reports.totals import (
     all_accounts,
     as_shown,
     differs_from_meters,
-    only_connections,
+    has_export_registers,
     range_text,
     tariffs_text,
     totals_of,
@@ -100,7 +100,7 @@ class MarketReport:
         self.currency = result.scenario.currency
         if result.scenario.has_fuels:
             self.generation = "generation"
-        if only_connections(result.scenario.members):
+        if has_export_registers(result.scenario.members):
             self.consumption, self.generation = "energy taken", "energy fed in"
             if differs_from_meters(result):
                 self.consumption, self.generation = "demand", "supply"

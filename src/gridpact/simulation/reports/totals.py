@@ -57,17 +57,17 @@ class Totals:
 
 
 def differs_from_meters(result: RunResult) -> bool:
-    """Return whether simulated devices or spill change the import and export of the data files."""
-    return bool(result.homes) or any(slot.spilled_wh for slot in result.slots)
+    """Return whether devices, spill or gross series make the totals differ from the meters'."""
+    is_gross = any(member.pv_column and not member.registers for member in result.scenario.members)
+    return is_gross or bool(result.homes) or any(slot.spilled_wh for slot in result.slots)
 
 
-def only_connections(members: Sequence[Member]) -> bool:
-    """Return whether load and generation are the import and export at the grid connections.
+def has_export_registers(members: Sequence[Member]) -> bool:
+    """Return whether any member's load and generation are import and export at its connection.
 
     Gross consumption and generation behind a meter with two registers are unknown.
     """
-    known = all(member.registers or not member.pv_column for member in members)
-    return known and any(member.registers and member.pv_column for member in members)
+    return any(member.registers and member.pv_column for member in members)
 
 
 SUMMED = (

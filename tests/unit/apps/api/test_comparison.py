@@ -195,3 +195,24 @@ def test_a_microgrid_day_is_rejected_by_a_market_that_needs_history():
     with pytest.raises(InputError) as error:
         load_profiles(day)
     assert [problem.where for problem in error.value.problems] == ["market"]
+
+
+@pytest.mark.parametrize(
+    ("keys", "is_known"),
+    [
+        ('load = "load_1"\npv = "pv_1"', True),
+        ('import = "load_1"', True),
+        ('export = "pv_1"', True),
+        ('import = "load_1"\nexport = "pv_1"', False),
+    ],
+)
+def test_self_sufficiency_is_empty_if_registers_hide_consumption(
+    tmp_path, monkeypatch, keys, is_known
+):
+    path = write_scenario(tmp_path)
+    text = path.read_text(encoding="utf-8")
+    path.write_text(text.replace('load = "load_1"\npv = "pv_1"', keys), encoding="utf-8")
+    monkeypatch.setattr(comparison, "worker_pool", here)
+    compared = comparison_json(comparison.compare_markets(path, markets=["sharing"]))
+    shares = [row["self_sufficiency_permille"] for row in compared["markets"].values()]
+    assert [share is not None for share in shares] == [is_known, is_known]

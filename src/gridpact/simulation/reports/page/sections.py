@@ -35,7 +35,7 @@ from gridpact.simulation.reports.totals import (
     Totals,
     bill_digits,
     differs_from_meters,
-    only_connections,
+    has_export_registers,
     verdict_text,
 )
 from gridpact.simulation.reports.winners import describe_net_gain, sides_of, winners_lists
@@ -122,7 +122,7 @@ def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> S
     """Show consumption, generation and exchange with the grid over time."""
     totals = market.totals
     words = f"Members consumed {kwh_text(totals.load_wh)} kWh"
-    if only_connections(result.scenario.members):
+    if has_export_registers(result.scenario.members):
         words = (
             f"Members drew {kwh_text(totals.load_wh)} kWh at their connections and fed in "
             f"{kwh_text(totals.pv_wh)} kWh"
@@ -131,7 +131,7 @@ def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> S
             words = (
                 f"Members had a demand of {kwh_text(totals.load_wh)} kWh and a supply of "
                 f"{kwh_text(totals.pv_wh)} kWh: their recorded import and export with any "
-                "simulated loads and plants, before batteries and curtailment"
+                "other loads and plants, before batteries and curtailment"
             )
     elif totals.pv_wh:
         words += f"; their {market.generation} produced {kwh_text(totals.pv_wh)} kWh"

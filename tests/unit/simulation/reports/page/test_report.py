@@ -340,6 +340,18 @@ def test_registers_of_connections_are_not_called_consumption(trading_run: RunRes
     assert "Energy taken" in facts_of(run)
 
 
+def test_a_mix_of_registers_and_gross_values_is_not_consumption(trading_run: RunResult) -> None:
+    ann, ben = trading_run.scenario.members
+    members = (
+        dataclasses.replace(ann, registers=True),
+        dataclasses.replace(ben, pv_column=ann.pv_column),
+    )
+    scenario = dataclasses.replace(trading_run.scenario, members=members)
+    run = dataclasses.replace(trading_run, scenario=scenario)
+    assert "onsum" not in words(parse_report(run), "energy")
+    assert "Demand" in facts_of(run)
+
+
 def test_long_run_is_drawn_by_day(trading_run: RunResult) -> None:
     count = SLOTS_DRAWN_MAX + 96
     first = trading_run.slots[0]
