@@ -14,6 +14,8 @@ from gridpact.core.output_files import replace_output
 if TYPE_CHECKING:
     from pathlib import Path
 
+    import polars as pl
+
     from gridpact.energy.carbon.stations.table import Station
     from gridpact.energy.carbon.stations.tracing import StationCarbon
 
@@ -27,7 +29,9 @@ def name_file(station: Station) -> str:
 
 
 def write_station_files(folder: Path, result: StationCarbon) -> Path:
-    """Write a file for each station in place of the earlier ones, and return their folder.
+    """Write the period's rows into each station's file, and return the files' folder.
+
+    Rows of other periods stay, because a community may import a file only once a month.
 
     Raises:
         StoreError: the write failed; the earlier files are unchanged.
@@ -46,7 +50,21 @@ def write_station_files(folder: Path, result: StationCarbon) -> Path:
                     for values in (result.incoming, result.street)
                 )
                 frame = pl.DataFrame(dict(zip(COLUMNS, (starts, *grams), strict=True)))
+                frame = _add_published_rows(frame, folder / name_file(station))
                 write_durably(aside / name_file(station), frame.write_csv().encode())
         except OSError as error:
             raise StoreError(f"{folder}: cannot be written: {error.strerror}") from error
     return folder / FOLDER
+
+
+def _add_published_rows(frame: pl.DataFrame, path: Path) -> pl.DataFrame:
+    """Return the new rows together with those of the published file outside their period."""
+    import polars as pl
+
+    try:
+        published = pl.read_csv(path.read_bytes(), schema_overrides=frame.schema).select(COLUMNS)
+    except (FileNotFoundError, pl.exceptions.PolarsError):
+        return frame  # `replace_output` keeps a foreign file under another name.
+    starts = frame["start"]  # All are in UTC, so they sort as text.
+    others = published.filter(~pl.col("start").is_between(pl.lit(starts[0]), pl.lit(starts[-1])))
+    return pl.concat([others, frame]).sort("start")

@@ -447,3 +447,25 @@ def test_a_repeated_run_never_leaves_a_published_file_absent(folder, monkeypatch
     assert names == {"anger.csv", "kirche.csv", "schule.csv", "index.html"}
     assert run(folder).code == 2
     assert read_values(folder)[0] == (100, 100)
+
+
+def test_a_run_replaces_only_the_rows_of_its_own_period(folder):
+    trace(folder, *CONSTANT)
+    earlier = read_station(folder, "anger")
+    header, *rows = (folder / "meters.csv").read_text(encoding="utf-8").splitlines()
+    (folder / "meters.csv").write_text("\n".join([header, *rows[1:3]]), encoding="utf-8")
+    trace(folder, "--factor", "import=0.1")
+    later = read_station(folder, "anger")
+    assert list(later) == list(earlier)
+    assert [later[start] != earlier[start] for start in earlier] == [0, 1, 1, 0, 0, 0, 0]
+
+
+@pytest.mark.parametrize("content", [b"", b"\xff\xfe", b"day,a,b\nMonday,1,2\n"])
+def test_a_foreign_file_with_a_stations_name_is_kept_apart(folder, content):
+    published = folder / "public/stations"
+    trace(folder, *CONSTANT)
+    expected = read_station(folder, "anger")
+    (published / "anger.csv").write_bytes(content)
+    trace(folder, *CONSTANT)
+    assert read_station(folder, "anger") == expected
+    assert content in [path.read_bytes() for path in published.iterdir()]
