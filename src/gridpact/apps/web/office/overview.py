@@ -47,6 +47,8 @@ def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[A
         for person in snapshot.members
         if all(holding.last_day < first for holding in person.member.points)
     }
+    erased = {person.id for person in snapshot.people.values() if person.is_forgotten}
+    periods = [(start, end) for start, end in money.periods if start <= last and first <= end]
     return render(
         request,
         "office/overview.html",
@@ -57,6 +59,7 @@ def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[A
         previous=totals.get(previous, Totals()),
         saving=sum(savings.values(), Saving()),
         saver_count=len(savings.keys() - former),
+        has_erased=any(erased & money.sum_savings(*period).keys() for period in periods if erased),
         member_count=len(snapshot.members),
         member_rows=member_rows[:_MEMBER_ROWS],
         member_tabs=list_tabs(member_rows, {"month": f"{first:%Y-%m}"}),

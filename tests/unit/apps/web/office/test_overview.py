@@ -1,17 +1,21 @@
 """The office's overview and its to-do list."""
 
 import shutil
-from datetime import timedelta
+from datetime import date, timedelta
 from threading import Event
 
 import pytest
-from tests.support.community_folder import KEY, TODAY, bill, month, new_office, unlock
+from tests.support.community_folder import KEY, TODAY, bill, month, new_office, statement, unlock
 from tests.support.waiting import HANG_S
 from tests.unit.apps.web.office_client import clicking, words_of
 
 from gridpact.apps.web.office import task_board
 from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.members.erasure import forget
+from gridpact.community.actions.payments.bookings import book
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import Office
+from gridpact.community.views.summary.service import MoneyView
 from gridpact.core.text.formatting import ENGLISH
 
 
@@ -24,6 +28,22 @@ def test_the_key_figures_equal_the_bills(folder, tmp_path):
         december = words_of(client.get("/office?month=2026-12"))
     assert "Shared in December" in december
     assert f"November: {bought_kwh} kWh" in december
+
+
+def test_a_month_says_that_one_of_its_members_was_erased(tmp_path):
+    office, later = new_office(tmp_path), TODAY + timedelta(300)
+    month(office)
+    close(office, "2026-11", key := unlock(office.folder / KEY), later)
+    document = next(item.document for item in issued_documents(office) if item.member == "m1")
+    paid = statement(tmp_path, (document.reference, f"{document.total_cents / 100:.2f}"))
+    book(office, [paid], key, later)
+    with clicking(office.folder, today=later) as client:
+        assert 'id="erased"' not in client.get("/office?month=2026-11").text
+    saving = MoneyView(office).sum_savings(date.min, date.max)["m1"]
+    forget(office, "m1", key, later)
+    assert MoneyView(office).sum_savings(date.min, date.max)["m1"].cents == saving.cents
+    with clicking(office.folder, today=later) as client:
+        assert 'id="erased"' in client.get("/office?month=2026-11").text
 
 
 def test_tasks_and_counts_follow_a_command(tmp_path, monkeypatch):
