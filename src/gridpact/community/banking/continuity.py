@@ -69,7 +69,11 @@ def _check_run(
     run: Sequence[Balances], last_day: date, movements: Sequence[Movement]
 ) -> list[Discrepancy]:
     """Compare the books with statements that follow each other without a gap."""
-    ends = _list_openings(run), _list_closings(run)
+    # A balance at which a statement continues another on the same day is no end of the run.
+    starts = {(s.first_day, s.opening_cents) for s in run if s.opening_cents != s.closing_cents}
+    joints = {s.closing_cents for s in run if (s.last_day, s.closing_cents) in starts}
+    candidates = _list_openings(run), _list_closings(run)
+    openings, closings = ([c for c in cents if c not in joints] or cents for cents in candidates)
     first_day = run[0].first_day
     start = min(first_day, *(item.opened for item in run if item.first_day == first_day))
     # The rows of earlier statements are part of the opening balance, whichever date it has.
@@ -78,7 +82,8 @@ def _check_run(
     # A later date is taken for a value date only if the files without balances begin earlier.
     has_earlier = any(item.day <= start for item in unstated)
     before = _list_sums_until(start, unstated) if has_earlier else {0}
-    return [item] if (item := _compare(*ends, start, last_day, movements, before)) else []
+    item = _compare(openings, closings, start, last_day, movements, before)
+    return [item] if item else []
 
 
 def _list_openings(ordered: Sequence[Balances]) -> list[int]:

@@ -10,6 +10,7 @@ import re
 from collections import defaultdict
 from datetime import timedelta
 from enum import Enum, auto
+from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.mentions import compact, split_words
@@ -36,7 +37,7 @@ class Likeness(Enum):
     COVERED = auto()
     """The money was imported before, as a batch's total or as its single transactions."""
     ANONYMOUS = auto()
-    """Day and amount are equal, and neither row names a reference or a member."""
+    """Day and amount are equal, but nothing proves that the rows are one transaction."""
     POSSIBLE = auto()
     """The rows may be the same money, but the files do not prove it."""
     POSSIBLE_PART = auto()
@@ -69,6 +70,7 @@ def find_duplicates(
     search.pair_batches()
     search.pair_doubtful_rows()
     search.pair_sums()
+    search.doubt_partial_days(rows)
     return search.findings
 
 
@@ -211,6 +213,24 @@ class _Search:
                 for index in sums.pop((row.day, row.cents)):
                     self.findings[index] = Duplicate(Likeness.POSSIBLE_PART, key)
 
+    def doubt_partial_days(self, rows: Sequence[BankRow]) -> None:
+        """Flag known rows that may be a second payment, because the file has part of their day."""
+        first, last = min(row.day for row in rows), max(row.day for row in rows)
+        # An older download that ends within a known day adds nothing to that day.
+        days = {first, last} if any(row.day == last for row in self.new.values()) else {first}
+        files = _number_files(self.payments)
+        missing = (key for key, old in self.old.items() if old.day in days and old not in rows)
+        partial = {(files[key], self.old[key].day) for key in missing}
+        for index, (likeness, key) in self.findings.items():
+            old, new = self.payments[key].row, rows[index]
+            # A bank's notice, such as that of a return, is never a whole day.
+            has_id = old.bank_id or new.bank_id or new.reason or self.scan(new).batches
+            if likeness is Likeness.SAME and not has_id and (files[key], new.day) in partial:
+                # A file that is imported again lacks no row of the file that had its equal.
+                equals = (other for other, payment in self.payments.items() if payment.row == new)
+                if all((files[other], new.day) in partial for other in equals):
+                    self.findings[index] = Duplicate(Likeness.ANONYMOUS, key)
+
     def _may_be_total(self, total: BankRow, part: BankRow) -> bool:
         return self.scanner.is_anonymous(total) and not self.scanner.is_from_other_file(part, total)
 
@@ -342,6 +362,14 @@ class _Search:
 
 _Parts = dict[tuple[str, int], dict[int, "BankRow"]]
 """Index of the rows that name a single payment reference: (reference, cents) -> key -> row."""
+
+
+def _number_files(payments: Mapping[int, Payment]) -> dict[int, int]:
+    """Tell the rows' files apart by FILE:LINE. Many banks give every download the same name."""
+    places = (payment.row.place.rpartition(":") for payment in payments.values())
+    lines = [(name, [*map(int, re.findall(r"\d+", line))]) for name, _, line in places]
+    starts = (new[0] != old[0] or new[1] <= old[1] for old, new in pairwise(lines))
+    return dict(zip(payments, accumulate(starts, initial=0), strict=False))
 
 
 def _has_same_text(old: BankRow, new: BankRow) -> bool:

@@ -110,7 +110,7 @@ def test_a_report_counts_every_row_and_lists_what_the_command_decided(july, writ
     # A statement's report leaves out the questions about other statements.
     later = write_table("b.csv", "Spende;5,00", "Porto;-1,00")
     report = draft_booking(july, [later], TODAY).preview()
-    assert (*summarize(report), report.kept) == ({"unmatched": 2}, [], [6, 8], [8], ())
+    assert (*summarize(report), report.kept) == ({"unmatched": 2}, [], [8, 9], [8, 9], ())
     report = draft_booking(july, [], TODAY, ignored=["E6"], paid={"E4": BEN_JULY}).preview()
     moved = [(4, State.BOOKED, State.BOOKED), (6, State.UNMATCHED, State.IGNORED)]
     assert summarize(report) == ({}, moved, [7], [])

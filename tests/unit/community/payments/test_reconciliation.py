@@ -232,3 +232,40 @@ def test_undoing_an_import_reopens_only_the_entries_that_depend_on_it(july):
     assert entries_of(july) == books.entries
     assert [undo_import(july, range(7, 9), [1, 2], key) for _ in range(2)] == [2, 0]
     assert [entry.state for entry in entries_of(july).values()] == [case[-1] for case in cases]
+
+
+@pytest.mark.parametrize(
+    ("files", "entry_count", "doubtful"),
+    [
+        (["a p", "p z"], 4, ["p"]),
+        (["p a", "p"], 3, ["p"]),
+        (["a p", "p z", "p z", "a p", "a p p z"], 4, ["p"]),
+        (["p b z", "y a p"], 6, ["p"]),
+        (["y a p", "y a p b z", "y a p", "z"], 5, []),
+        (["y a p z", "y a", "a p z"], 4, []),
+        (["a", "p", "p", "a"], 2, []),
+    ],
+)
+@pytest.mark.parametrize("name", ["download.csv", "{}.csv"])
+def test_an_equal_row_in_a_part_of_a_day_waits_for_a_decision(
+    july, name, files, entry_count, doubtful
+):
+    days = {"y": 16, "z": 18}
+    for number, file in enumerate(files):
+        books = Reconciliation(july)
+        books.read(
+            [
+                row(ord(text), text, days.get(text, 17), place=f"{name.format(number)}:{line}")
+                for line, text in enumerate(file.split(), 2)
+            ]
+        )
+        books.commit(key_of(july))
+    entries = entries_of(july).values()
+    assert len(entries) == entry_count
+    assert [item.row.text for item in entries if item.state is State.POSSIBLE_DUPLICATE] == doubtful
+
+
+def test_a_bank_id_identifies_a_row_in_a_part_of_a_day(books):
+    payment = row(5, "p", bank_id="7", place="a.csv:3")
+    _, known = books.read([row(4, "a", place="a.csv:2"), payment])
+    assert books.read([replace(payment, place="b.csv:2")]) == [known]

@@ -240,3 +240,21 @@ def test_a_row_without_a_payer_may_repeat_one_of_a_near_day_with_its_words(offic
     load_table(office, f"{row};10,71")
     assert entries_of(office)[2].state == state
     assert bool(check_statements(office)) == (state == "unmatched")
+
+
+@pytest.mark.parametrize("openings", [(100, 110, 110, 100), (110, 100)])
+def test_balances_reveal_a_second_equal_payment_in_the_rest_of_a_day(office, openings):
+    for number, opening in enumerate(openings):
+        (path := office.folder.parent / f"{number}.sta").write_text(
+            f":20:1\n:25:{OWN}\n:28C:1\n:60F:C260714EUR{opening},00\n"
+            f":61:2607140714C10,00NTRFNONREF\n:86:Strom\n:62F:C260714EUR{opening + 10},00\n"
+        )
+        book(office, [path], unlock(office.folder / KEY), TODAY)
+    assert list_codes(check_statements(office)) == ["balance_differs"]
+    path.write_text(
+        f":20:1\n:25:{OWN}\n:28C:1\n:60F:C260714EUR100,00\n"
+        + 2 * ":61:2607140714C10,00NTRFNONREF\n:86:Strom\n"
+        + ":62F:C260714EUR120,00\n"
+    )
+    book(office, [path], unlock(office.folder / KEY), TODAY)
+    assert check_statements(office) == []
