@@ -120,7 +120,7 @@ class MemberState(msgspec.Struct, frozen=True):
     now_s: int
     """Market time, in Unix seconds."""
     entries: dict[str, Base64]
-    """Canonical MessagePack of the public and the member's own entries, without past slots."""
+    """Canonical MessagePack of public and own entries, without past slots and others' sums."""
     battery: BatteryReport | None = None
     """The state of charge that the member's home has reported within the last hour."""
     planned_net_wh: dict[int, int] = {}

@@ -19,6 +19,7 @@ from litestar.params import JSONBody
 
 from gridpact.apps.client import messages
 from gridpact.apps.client.messages import Challenge, MemberState, SignedRequest
+from gridpact.apps.web.api.redaction import redact_for_member
 from gridpact.apps.web.credentials.challenges import Challenges
 from gridpact.apps.web.framework.problems import RESPONSES, describe_rejection
 from gridpact.apps.web.framework.request_context import WebRequest
@@ -54,8 +55,6 @@ SIGNED_RESPONSES = RESPONSES | {
 }
 _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 _SLOT = re.compile(r"\d{10}")
-_METERED_SUMS = {"day", "shared"}
-"""Public entries that no agent needs. Less its own readings, they show a member its neighbours'."""
 
 
 async def read_signed(
@@ -191,8 +190,8 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
             is_past = (_SLOT.fullmatch(suffix) and int(suffix) < first_slot_s) or (
                 _DAY.fullmatch(suffix) and suffix < first_day
             )
-            if not is_past and name not in _METERED_SUMS and is_visible(key, member):
-                entries[key] = view.store.encoded_value(key) or b""
+            if not is_past and is_visible(key, member) and (data := redact_for_member(view, key)):
+                entries[key] = data
     planned_wh = forecast_planned_wh(folder, Context(view, view.genesis.markets[0], member, now_s))
     coverage = forecast_coverage(view, view.store, now_s)
     day = find_next_day(view)

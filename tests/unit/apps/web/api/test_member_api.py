@@ -32,13 +32,17 @@ from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.trading import Trader
 from gridpact.apps.sites.folder import open_site
+from gridpact.apps.web.api.redaction import redact_for_member
 from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, MARKET
+from gridpact.core import codec
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
-from gridpact.core.model import SlotOrders
-from gridpact.ledger.rules.keys import position_key
+from gridpact.core.model import SlotOrders, SlotState
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.own_prices import OwnPriceRun, OwnPrices, own_prices_key
+from gridpact.markets.requests.terms import SupplyCall, call_key
 from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import unlock
@@ -141,6 +145,29 @@ def test_the_state_has_no_private_entry_of_others(market):
     assert "secret/m1" not in keys
     assert f"slot/community/{at(1, 2)}" not in keys
     assert not is_visible("account/m10", "m1")
+
+
+def test_the_state_has_no_sums_of_a_few_members(market):
+    state = decode(market.http.post(STATE, json=sign(market, STATE)).content, type=MemberState)
+    key = slot_key(MARKET, at(1, 10))
+    stored, shown = (
+        read_value(market.folder, key, SlotState),
+        codec.decode(SlotState, state.entries[key]),
+    )
+    assert stored.traded_wh > 0
+    assert (shown.orders, shown.traded_wh, shown.turnover_nano) == (0, 0, 0)
+    assert (shown.phase, shown.tariff) == (stored.phase, stored.tariff)
+
+
+def test_the_state_has_no_election_figures_and_no_requested_energy():
+    call = SupplyCall(requested_wh=700, suggested_micro_per_kwh=150_000)
+    view = SimpleNamespace(
+        value=lambda _: call, store=SimpleNamespace(encoded_value=lambda _: b"x")
+    )
+    for name in ("election", "previous-election", "recent", "outcome"):
+        assert name in LEAVES
+        assert redact_for_member(view, f"{name}/{MARKET}") is None
+    assert redact_for_member(view, call_key(MARKET, 0)) == encode(SupplyCall(0, 150_000))
 
 
 def test_the_example_of_the_manual(market, tmp_path, capsys):
