@@ -108,6 +108,36 @@ def test_eegfaktura_has_its_quality_codes_on_a_second_sheet(tmp_path):
     assert (series["AT1 import"].flags == Flag.SUBSTITUTE).nonzero()[0].tolist() == [8, 12]
 
 
+@pytest.mark.parametrize(("count", "provisional_count"), [("", 0), (3, 96)])
+def test_eegfaktura_without_that_sheet_counts_provisional_values_in_its_summary(
+    tmp_path, count, provisional_count
+):
+    path = tmp_path / "report.xlsx"
+    titles = ["Name", "Beginn der Daten", "Ende der Daten", "Aktiviert", "Daten vollständig?"]
+    sheets = {
+        "Summary": [
+            ["Gemeinschafts-ID", "RC1"],
+            [],
+            ["Verbrauchszählpunkt", *titles, "L0", "L2", "L3", TAKEN],
+            ["AT1", "Ada", SUMMER, SUMMER, "", not count, "", "", count, 19.2],
+            ["AT2", "Ben", SUMMER, SUMMER, "", True, "", 5, "", 19],
+        ],
+        "Energiedaten": [
+            ["MeteringpointID", "AT1", "AT1", "AT2", "AT2"],
+            ["Metercode", TAKEN, ALLOCATED, TAKEN, ALLOCATED],
+            *([time, 0.2, 0.1, 0.2, 0.1] for time in list_96_times(SUMMER)),
+        ],
+    }
+    with Workbook(path) as book:
+        for title, rows in sheets.items():
+            sheet = book.add_worksheet(title)
+            for index, row in enumerate(rows):
+                sheet.write_row(index + 1, 0, row)
+    series = read_file(path)
+    assert (series["AT1 allocated"].flags == Flag.PROVISIONAL).sum() == provisional_count
+    assert not (series["AT2 allocated"].flags == Flag.PROVISIONAL).any()
+
+
 def read_columns(tmp_path, *columns):
     """Read a day on which each (point, meter code, kWh) is constant, beside AT1's allocation."""
     points, codes, values = zip(("AT1", ALLOCATED, 0.1), *columns, strict=True)

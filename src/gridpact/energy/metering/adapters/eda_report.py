@@ -12,11 +12,14 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.profile import Role
+from gridpact.energy.tables.limits import WORKBOOK_CELLS_MAX
 from gridpact.energy.tables.problems import ProblemLog
+from gridpact.energy.tables.sheets import WORKBOOK_MAGIC, load_sheets
 from gridpact.energy.tables.table import Table
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from pathlib import Path
 
     import polars as pl
 
@@ -100,7 +103,10 @@ class _ReportTable(Table):
     ) -> None:
         self._report, self._log = report, log
         logged = _find_sources(log) if log else {}
-        time = "Start (24 hours every day)" if _has_fixed_days(report) else "Start"
+        has_fixed_days = _has_fixed_days(report)
+        time = "Start (24 hours every day)" if has_fixed_days else "Start"
+        points = _read_provisional_points(report.path) if has_fixed_days and not log else set()
+        self._codes = {f"{p} {role} quality": "L3" for p, role in sources if p in points}
         self._columns = {time: report.header[0]}
         """The report's column for each column of this table; empty if it has none."""
         self._log_columns = {}
@@ -145,8 +151,18 @@ class _ReportTable(Table):
             )
         names = [str(index) for index in range(len(columns))]
         absent = set(names).difference(frame.columns)
-        blanks = [pl.lit(None, pl.String).alias(name) for name in absent]
+        blanks = [pl.lit(self._codes.get(columns[int(n)]), pl.String).alias(n) for n in absent]
         return frame.with_columns(blanks).select("line", *names), malformed
+
+
+def _read_provisional_points(path: Path) -> set[str]:
+    """Return the points with L3 values in eegfaktura's summary. Only colours tell the intervals."""
+    with path.open("rb") as file:
+        is_workbook = file.peek().startswith(WORKBOOK_MAGIC)
+        sheets = load_sheets(file, path.name, WORKBOOK_CELLS_MAX) if is_workbook else {}
+    rows = sheets["Summary"].rows() if "Summary" in sheets else []
+    column = next((row.index("L3") for row in rows if "L3" in row), None)
+    return {row[0] for row in rows if column and (row[column] or "").isdigit()}
 
 
 def _has_fixed_days(report: Table) -> bool:
