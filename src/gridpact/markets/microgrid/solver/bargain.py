@@ -15,7 +15,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms
-from gridpact.markets.microgrid.solver.model import programme_of
+from gridpact.markets.microgrid.solver.model import forbid_waste, programme_of
 from gridpact.markets.microgrid.solver.prices import pair_prices, proportional_flows
 from gridpact.markets.microgrid.solver.solution import Solution, scales
 from gridpact.markets.microgrid.solver.solve import (
@@ -125,7 +125,7 @@ def clear_microgrids(
     surplus is negative.
     """
     shares = _shares(weights, len(bids))
-    programme = programme_of(terms, bids)
+    programme = forbid_waste(programme_of(terms, bids))
     has_fee = terms.fee_per_side_micro_per_kwh != 0
     apart = solve_alone(programme)
     together = solve_together(programme) if has_fee else solve_without_fee(programme)

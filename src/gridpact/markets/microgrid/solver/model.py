@@ -181,6 +181,18 @@ def programme_in(window: Window) -> Programme:
     )
 
 
+def forbid_waste(programme: Programme) -> Programme:
+    """Fix at zero the variables that no optimal plan uses, which makes the solver faster.
+
+    A microgrid can export all of its own energy, and buy all of its load from the grid. So it never
+    curtails where export earns money, and never runs a turbine that costs more than the grid.
+    """
+    cost, upper = programme.cost, programme.upper.copy()
+    upper[cost[..., Column.EXPORT] < 0.0, Column.CURTAIL] = 0.0
+    upper[cost[..., Column.TURBINE] > cost[..., Column.BUY], Column.TURBINE] = 0.0
+    return replace(programme, upper=upper)
+
+
 def forbid_trade(programme: Programme) -> Programme:
     """Forbid trade, which leaves M independent programmes.
 

@@ -23,6 +23,7 @@ from gridpact.markets.microgrid.solver import (
 )
 from gridpact.markets.microgrid.solver.prices import proportional_flows
 from gridpact.markets.microgrid.solver.solution import scales
+from gridpact.markets.microgrid.solver.solve import solve_alone
 
 Window = tuple[MicrogridTerms, list[MicrogridBid]]
 
@@ -159,6 +160,15 @@ def test_rolling_with_perfect_forecasts_costs_the_same_as_one_clearing() -> None
     # A storage that fills for the evening makes an hour's part negative; it is settled all the same
     assert (day.surpluses < 0).any()
     assert day.surpluses.sum() == pytest.approx(whole.surplus, rel=0.2)
+
+
+@given(windows())
+@settings(max_examples=sized(20, 1000))
+def test_forbidding_waste_changes_no_least_cost(window: Window) -> None:
+    cleared, programme = clear_microgrids(*window), programme_of(*window)
+    price, energy = scales(programme)
+    for solution, solve in ((cleared.alone, solve_alone), (cleared.together, solve_together)):
+        assert solution.cost == pytest.approx(solve(programme).cost, abs=1e-5 * price * energy)
 
 
 def test_parts_of_periods_add_up() -> None:
