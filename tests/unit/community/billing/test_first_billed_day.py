@@ -46,11 +46,15 @@ def _in_december():
 
 
 def write_readings(office, days, kwh):
-    """Write a file in which each metering point has its energy at noon, up to the 20th."""
+    """Write a file in which each metering point has its energy at noon, the plant up to the 20th."""
     rows = [";".join(["Zeit", *kwh])]
     for day in days:
         for hour in range(24):
-            cells = (f"{amount * (hour == 12 and day.day <= 20)},000" for amount in kwh.values())
+            is_late = day.day > 20
+            cells = (
+                f"{amount * (hour == 12 and not (is_late and point == SUN))},000"
+                for point, amount in kwh.items()
+            )
             rows.append(";".join([f"{day:%d.%m.%Y} {hour:02}:00", *cells]))
     path = office.folder.parent / "readings.csv"
     path.write_text("\n".join(rows) + "\n", "utf-8")
