@@ -46,7 +46,7 @@ def _in_december():
 
 
 def write_readings(office, days, kwh):
-    """Write a file in which each metering point has its energy at noon, the plant up to the 20th."""
+    """Write a file with each point's energy at noon. The plant rests after the 20th."""
     rows = [";".join(["Zeit", *kwh])]
     for day in days:
         for hour in range(24):
