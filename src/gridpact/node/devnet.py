@@ -157,12 +157,16 @@ class Devnet:
     @property
     def running(self) -> list[str]:
         """Names of the validators whose process is running."""
-        return [name for name, process in self._processes.items() if process.poll() is None]
+        return [name for name, code in self._poll().items() if code is None]
 
     @property
     def stopped(self) -> list[str]:
         """Names of the validators that exited on their own."""
-        return [name for name, process in self._processes.items() if process.poll() is not None]
+        return [name for name, code in self._poll().items() if code is not None]
+
+    def _poll(self) -> dict[str, int | None]:
+        # A copy, because `kill` and `stop` block, and so remove processes in another thread.
+        return {name: process.poll() for name, process in self._processes.copy().items()}
 
     async def until_one_stops(self) -> str:
         """Wait until a validator exits on its own, and return its name."""

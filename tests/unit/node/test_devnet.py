@@ -1,13 +1,14 @@
-"""Logging of unhandled exceptions in a validator process."""
+"""Validator processes: which of them run, and the logging of their unhandled exceptions."""
 
 from __future__ import annotations
 
 import asyncio
 import gc
+import sys
 
 import pytest
 
-from gridpact.node.devnet import report_uncaught
+from gridpact.node.devnet import Devnet, report_uncaught
 
 
 @pytest.mark.parametrize(
@@ -24,3 +25,16 @@ def test_peers_that_hang_up_are_not_reported(
 
     asyncio.run(leave())
     assert ("odd" in caplog.text) == is_told
+
+
+def test_a_validator_may_be_killed_while_the_running_ones_are_listed(tmp_path, monkeypatch):
+    homes = [tmp_path / "first", tmp_path / "second"]
+    for home in homes:
+        home.mkdir()
+    devnet = Devnet(homes)
+    devnet.program = (sys.executable, "-c", "import sys; sys.stdin.read()")
+    devnet.start()
+    # Another thread gets its turn while a process is polled.
+    monkeypatch.setattr(devnet._processes["first"], "poll", lambda: devnet.kill("second"))
+    assert devnet.running == ["first"]
+    devnet.kill()
