@@ -125,8 +125,11 @@ def clear_microgrids(
     surplus is negative.
     """
     shares = _shares(weights, len(bids))
-    programme = forbid_waste(programme_of(terms, bids))
+    programme = programme_of(terms, bids)
     has_fee = terms.fee_per_side_micro_per_kwh != 0
+    if not has_fee:
+        # This pays for the second solve. With a fee, it would only pick another of the best plans.
+        programme = forbid_waste(programme)
     apart = solve_alone(programme)
     together = solve_together(programme) if has_fee else solve_without_fee(programme)
     surplus = apart.cost - together.cost

@@ -165,7 +165,9 @@ def test_rolling_with_perfect_forecasts_costs_the_same_as_one_clearing() -> None
 @given(windows())
 @settings(max_examples=sized(20, 1000))
 def test_forbidding_waste_changes_no_least_cost(window: Window) -> None:
-    cleared, programme = clear_microgrids(*window), programme_of(*window)
+    terms, bids = window
+    terms = changed(terms, fee_per_side_micro_per_kwh=0)
+    cleared, programme = clear_microgrids(terms, bids), programme_of(terms, bids)
     price, energy = scales(programme)
     for solution, solve in ((cleared.alone, solve_alone), (cleared.together, solve_together)):
         assert solution.cost == pytest.approx(solve(programme).cost, abs=1e-5 * price * energy)
