@@ -166,7 +166,7 @@ def test_memory_grows_with_the_size_of_an_xlsx_file(tmp_path):
 
 
 def test_memory_of_other_workbooks_does_not_grow_with_their_size(tmp_path):
-    path = write_xlsb(tmp_path / "m.xlsb", [["x"] * 10] * 2, first_row=999_999)
+    path = write_xlsb(tmp_path / "m.xlsb", [["x"] * 20] * 2, first_row=999_999)
     replace_in_part(path, "xl/worksheets/1.bin", struct.pack("<I", 999_999), bytes(4))
     add_picture(path, 100_000_000)
     assert_too_large(path)
