@@ -76,6 +76,7 @@ def test_ci_counts_a_skip_as_a_failure(tmp_path):
         ("unit/community/payments/test_new.py", "", "quick"),
         ("unit/community/banking/new/test_new.py", "583b1d35", "quick"),
         ("unit/lab/test_new.py", "", "rest"),
+        ("oracle/test_weak_feeder.py", "", "pandapower"),
         ("services/test_new.py", "583b1d35", "services"),
         ("released/test_offices.py", f"{list_releases()[-1].commit}/books", "quick"),
         ("released/test_offices.py", "4b147aeb/books", "rest"),
@@ -92,7 +93,11 @@ def test_long_files_start_first():
 
 
 def test_every_listed_pattern_names_a_file():
-    patterns = [pattern for group in (*suite.QUICK.values(), suite.LONG) for pattern in group]
+    patterns = [
+        pattern
+        for group in (*suite.QUICK.values(), suite.LONG, suite.PANDAPOWER)
+        for pattern in group
+    ]
     assert [pattern for pattern in patterns if not any(TESTS.parent.glob(pattern))] == []
 
 

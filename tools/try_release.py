@@ -1,22 +1,24 @@
 """Install a release into empty environments, and use it there without a checkout.
 
 The wheel that `make release` built, and the last commit by its Git URL, each have to trade the
-built-in day, audit it, and set up and bill a community. The source archive, without any extra, has
-to verify a bill. Without arguments, every Python from 3.11 that the PATH has does so:
-`python tools/try_release.py [PYTHON...]`.
+built-in day, audit it, and set up, bill and serve a community. The source archive, without any
+extra, has to verify a bill.
 """
-
-from __future__ import annotations
 
 import os
 import re
-import shutil
+import socket
 import subprocess
 import sys
 import tempfile
+import time
+from contextlib import closing, suppress
+from http import HTTPStatus
+from http.client import HTTPConnection
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
+START_WAIT_S = 180
 MEMBERS = """\
 Name,metering point,direction,to
 Ada,load_ada,consumption,2024-06-10
@@ -50,26 +52,11 @@ BILL = (
 )
 
 
-def pythons() -> list[str]:
-    """Find interpreters on the PATH; a name that some manager left there may start nothing."""
-    found = [path for minor in range(11, 30) if (path := shutil.which(f"python3.{minor}"))]
-    return [
-        path
-        for path in found
-        if not subprocess.run(
-            [path, "-c", "import venv"], capture_output=True, check=False
-        ).returncode
-    ]
-
-
 def run(command: list[str | Path], folder: Path) -> str:
     """Run a command that must succeed, and return what it printed."""
-    # A checkout on PYTHONPATH would be tried in place of what is installed.
-    environment = {key: value for key, value in os.environ.items() if key != "PYTHONPATH"}
     done = subprocess.run(
         command,
         cwd=folder,
-        env=environment,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
@@ -80,11 +67,12 @@ def run(command: list[str | Path], folder: Path) -> str:
     return done.stdout
 
 
-def install(python: str, package: str, folder: Path) -> None:
+def install(package: str, folder: Path) -> None:
     """Install a package into the folder's environment, which starts empty."""
     environment = folder / "environment"
-    run([python, "-m", "venv", "--clear", environment], folder)
-    run([environment / "bin" / "python", "-m", "pip", "install", "--no-compile", package], folder)
+    run([sys.executable, "-m", "venv", "--clear", "--without-pip", environment], folder)
+    pip = [sys.executable, "-m", "pip", "--python", environment]
+    run([*pip, "install", "--no-compile", package], folder)
 
 
 def use(commands: tuple[str, ...], folder: Path) -> str:
@@ -107,27 +95,48 @@ def bill_community(folder: Path) -> None:
         sys.exit("community close wrote no document")
 
 
-def main(chosen: list[str]) -> None:
-    """Print a line for each interpreter and package; stop at the first command that fails."""
+def serve_page(folder: Path) -> None:
+    """Serve the billed community, and fetch its sign-in page."""
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    command = [folder / "environment/bin/gridpact", "serve", "sonnfeld", "--port", str(port)]
+    deadline, status = time.monotonic() + START_WAIT_S, None
+    quiet = subprocess.DEVNULL
+    with subprocess.Popen(command, cwd=folder, stdin=quiet, stdout=quiet) as server:
+        try:
+            while status is None and server.poll() is None and time.monotonic() < deadline:
+                time.sleep(0.2)
+                connection = HTTPConnection("127.0.0.1", port, timeout=START_WAIT_S)
+                with closing(connection), suppress(ConnectionError):
+                    connection.request("GET", "/sign-in")
+                    status = connection.getresponse().status
+        finally:
+            server.kill()
+    if status != HTTPStatus.OK:
+        sys.exit(f"The sign-in page was not served (status {status}).")
+
+
+def main() -> None:
+    """Print a line for each package, and stop at the first command that fails."""
+    # A checkout on PYTHONPATH would be tried in place of what is installed.
+    os.environ.pop("PYTHONPATH", None)
     (wheel,), (source,) = ROOT.glob("dist/*.whl"), ROOT.glob("dist/*.tar.gz")
     commit = run(["git", "rev-parse", "HEAD"], ROOT).strip()
-    url = ROOT.as_uri().replace("file://", "git+file://localhost")  # pip 23 requires a host.
-    packages = {"wheel": f"{wheel}[web]", "Git": f"gridpact[web] @ {url}@{commit}"}
-    for python in chosen or pythons():
-        version = run([python, "--version"], ROOT).strip()
-        for origin, package in packages.items():
-            with tempfile.TemporaryDirectory() as name:
-                folder = Path(name)
-                install(python, package, folder)
-                printed = use(TRADE, folder)
-                bill_community(folder)
-                print(f"{version}, {origin}: traded, audited and billed", flush=True)
-                if origin == "wheel":
-                    install(python, str(source), folder)
-                    # `ledger prove` has printed this command.
-                    use((re.findall(r"verify bill\.proof --root \w+", printed)[-1],), folder)
-                    print(f"{version}, source archive: verified a bill", flush=True)
+    packages = {"wheel": f"{wheel}[web]", "Git": f"gridpact[web] @ git+{ROOT.as_uri()}@{commit}"}
+    for origin, package in packages.items():
+        with tempfile.TemporaryDirectory() as name:
+            folder = Path(name)
+            install(package, folder)
+            printed = use(TRADE, folder)
+            bill_community(folder)
+            serve_page(folder)
+            print(f"{origin}: traded, audited, billed and served", flush=True)
+            if origin == "wheel":
+                install(str(source), folder)
+                # `ledger prove` has printed this command.
+                use((re.findall(r"verify bill\.proof --root \w+", printed)[-1],), folder)
+                print("source archive: verified a bill", flush=True)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    main()

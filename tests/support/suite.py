@@ -1,7 +1,8 @@
-"""Divides the tests into three parts, so that each test runs in exactly one.
+"""Divides the tests into four parts, so that each test runs in exactly one.
 
 - `quick` is `make test`: the subjects of `QUICK`.
 - `services` has the files that run real processes and browsers, and therefore wait a lot.
+- `pandapower` has the files that run pandapower, which needs an environment of its own.
 - `rest` has all others.
 
 The first command runs before the parts, and the second after them:
@@ -9,8 +10,6 @@ The first command runs before the parts, and the second after them:
     python -m tests.support.suite collect  # count the tests that pytest collects
     python -m tests.support.suite count    # every collected test has passed
 """
-
-from __future__ import annotations
 
 import json
 import subprocess
@@ -25,7 +24,15 @@ from tests.released.recordings import list_recordings, list_releases
 RESULTS = Path("out/tests")
 """Folder in which the last run of each part has left its numbers of passed tests."""
 COLLECTED = RESULTS / "collected.json"
-PARTS = ("quick", "services", "rest")
+PARTS = ("quick", "services", "pandapower", "rest")
+
+PANDAPOWER = (
+    "tests/oracle/test_grid_oracle.py",
+    "tests/oracle/test_pandapower_tracing.py",
+    "tests/oracle/test_tracing_oracle.py",
+    "tests/oracle/test_weak_feeder.py",
+    "tests/services/test_rehearsal_feeder.py",
+)
 
 QUICK = {
     "corrections": (
@@ -97,6 +104,8 @@ LONG = (
 
 def list_parts(file: str) -> tuple[str, ...]:
     """Return the parts that have tests of a file, whose path is relative to the repository."""
+    if file in PANDAPOWER:
+        return ("pandapower",)
     if file.startswith("tests/services/"):
         return ("services",)
     if not any(fnmatch(file, pattern) for patterns in QUICK.values() for pattern in patterns):

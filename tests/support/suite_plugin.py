@@ -1,7 +1,5 @@
 """The pytest plug-in that runs one part of the suite, counts its tests and explains failures."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import platform
@@ -15,7 +13,7 @@ import pytest
 from tests.support import suite
 from tests.support.searches import FULL_SIZE_SETTING, IS_FULL
 
-TIME_SLICES_MS = {"quick": 50, "services": 10, "rest": 50}
+TIME_SLICES_MS = {"quick": 50, "services": 10, "pandapower": 10, "rest": 50}
 """A process with a shorter slice interrupts the others, as the services must for their timeouts."""
 SCHED_SETATTR = {"x86_64": 314, "aarch64": 274}
 """The number of the system call, which only recent C libraries wrap."""
@@ -54,8 +52,9 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         terminalreporter.section("to repeat a failure")
     setting = f"{FULL_SIZE_SETTING}=1 " if IS_FULL else ""
     part = "--part rest " if terminalreporter.config.option.part == "rest" else ""  # for the forks
+    python = os.path.relpath(sys.executable)  # The part `pandapower` has its own.
     for test in dict.fromkeys(report.nodeid for report in reports):
-        terminalreporter.line(f"{setting}.venv/bin/python -m pytest {part}{shlex.quote(test)}")
+        terminalreporter.line(f"{setting}{python} -m pytest {part}{shlex.quote(test)}")
 
 
 class PartRunner:
