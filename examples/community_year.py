@@ -9,8 +9,6 @@ The data are those of the CityLearn Challenge 2022, a row an hour: `hour_start`,
 and `pv_N` of each home.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import subprocess

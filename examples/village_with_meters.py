@@ -8,8 +8,6 @@ programs are killed now and then. After the day every reading is on the ledger, 
 those of `gridpact run`.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

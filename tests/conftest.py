@@ -4,8 +4,6 @@ With `GRIDPACT_REQUIRE_SERVICES=1` a skipped test or module fails, because a ski
 missing dependency on a machine that should have them all.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 from collections.abc import Callable, Generator, Iterator

@@ -4,8 +4,6 @@ Every module under `src/gridpact` is parsed and checked against the tables below
 sources then show that each check can fail. `docs/architecture.md` explains the layers.
 """
 
-from __future__ import annotations
-
 import ast
 import subprocess
 import sys

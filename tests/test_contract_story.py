@@ -1,7 +1,5 @@
 """The story of an organiser's market, through the web app's forms."""
 
-from __future__ import annotations
-
 import shutil
 
 from litestar.testing import TestClient

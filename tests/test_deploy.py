@@ -1,7 +1,5 @@
 """The examples in `deploy/` fit the command that they start."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The manual as it is stored: its links resolve, its reference is current, and its code runs."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import re

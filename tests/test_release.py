@@ -1,7 +1,5 @@
 """The metadata of a release and of its dependencies."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

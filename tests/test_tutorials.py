@@ -1,7 +1,5 @@
 """Run the tutorials of a sharing and of a trading community, command by command."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -8,8 +8,6 @@ ASSUME's units bid naively and write no output, which is the least work that it 
 Usage: python tools/assume_day.py NET_WH.json OPERATORS
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

@@ -3,8 +3,6 @@
 Nothing is compiled, so a machine with one release of Debian can build the packages for all.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import platform

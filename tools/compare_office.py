@@ -10,8 +10,6 @@ Usage: python tools/compare_office.py [--commit d757e329f] [--members 1000] [--k
     [--pages | --copy]
 """
 
-from __future__ import annotations
-
 import argparse
 import compileall
 import json

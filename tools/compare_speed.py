@@ -7,8 +7,6 @@ rounds, and the range of their ratios.
 Usage: python tools/compare_speed.py [--commit d757e329f] [--rounds 3] [CASE ...]
 """
 
-from __future__ import annotations
-
 import argparse
 import dataclasses
 import json

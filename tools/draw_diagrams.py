@@ -3,8 +3,6 @@
 Each diagram is as wide as a phone and follows the reader's light or dark theme.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from itertools import combinations

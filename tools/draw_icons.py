@@ -1,7 +1,5 @@
 """Draw the web app's PNG icons from `icon.svg`: `python tools/draw_icons.py`."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from pathlib import Path

@@ -10,8 +10,6 @@ NOTICE beside them, which are written by hand. Anything in the source that the t
 express (a scaled load, an open service flag, a shunt) stops the run instead of being dropped.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import re

@@ -3,8 +3,6 @@
 Reads what the Python that runs it has installed, and no network: `python tools/licences.py`.
 """
 
-from __future__ import annotations
-
 import sys
 import tomllib
 from importlib.metadata import Distribution, PackageNotFoundError, distribution

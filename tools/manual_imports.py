@@ -4,8 +4,6 @@
 the page that it comes from.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

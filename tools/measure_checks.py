@@ -6,8 +6,6 @@ Without a file, the bundled homes are used. A file has a year of homes: an hour 
 in the first column, and kWh in the columns `load_N` and `pv_N`.
 """
 
-from __future__ import annotations
-
 import csv
 import sys
 from collections import Counter

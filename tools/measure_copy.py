@@ -3,8 +3,6 @@
 It uses the tests' Apache and mail server, and applies the actions in this process.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

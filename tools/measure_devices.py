@@ -10,8 +10,6 @@ The clock runs at speed 60. That is the highest speed at which earlier programs,
 least one real second, make as many requests in each slot as in real time.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import shutil

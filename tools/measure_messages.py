@@ -6,8 +6,6 @@ A new community has 100 metering points, a tenth of them plants. Its inbox gets 
 with the allocation for each point and day, by default for a year, and `community inbox` runs once.
 """
 
-from __future__ import annotations
-
 import json
 import resource
 import subprocess

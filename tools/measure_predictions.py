@@ -9,8 +9,6 @@ the office's commands: it trades from the first day of the history, and imports 
 on the next morning. A member's gain is its saving against its own supplier, without VAT.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import io

@@ -7,8 +7,6 @@ Both write an operator's files into FOLDER, and run the command on them. `month`
 loads.csv there, with which any release traces the same month from all loads.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

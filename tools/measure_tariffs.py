@@ -7,8 +7,6 @@ HOMES.csv has a year of homes: an hour per row, a timestamp in `hour_start`, and
 tariff. The readings are measured; the tariffs are invented.
 """
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from datetime import datetime, timedelta

@@ -12,8 +12,6 @@
 4. A failure counts as catching the mutant only if the same tests pass in the same order without it.
 """
 
-from __future__ import annotations
-
 import argparse
 import ast
 import builtins

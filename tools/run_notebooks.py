@@ -3,8 +3,6 @@
 Arguments name single notebooks, such as `wang24`. Each figure is also saved in `out/notebooks`.
 """
 
-from __future__ import annotations
-
 import base64
 import sys
 from pathlib import Path

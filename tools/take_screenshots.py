@@ -1,7 +1,5 @@
 """Take the screenshots of the README and the manual from the running product: `make pictures`."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

@@ -4,8 +4,6 @@ Languages given as arguments get a new catalogue. The files are sorted and carry
 locations nor dates, so that they change only where a message does.
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import sys

@@ -1,7 +1,5 @@
 """A market, a way to quote, a protocol and a format of meter files, for gridpact."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

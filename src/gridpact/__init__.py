@@ -4,8 +4,6 @@ What is listed here loads when it is first used, so that `import gridpact` is in
 nothing but the base dependencies. `docs/how-to/python.md` shows how to use it.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.lazy_exports import export_lazily

@@ -1,7 +1,5 @@
 """The example with real meter programs passes its own check, however fast the market runs."""
 
-from __future__ import annotations
-
 import os
 import runpy
 import shutil

@@ -6,8 +6,6 @@ both solve it. pandapower's tolerance is 1e-10 MVA, because its default of 1e-8 
 its absence counts as a failure (`tests/conftest.py`).
 """
 
-from __future__ import annotations
-
 import sys
 import warnings
 from copy import deepcopy

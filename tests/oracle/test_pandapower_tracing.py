@@ -1,7 +1,5 @@
 """`gridpact.trace` on pandapower's networks in memory: shares, saved results and later edits."""
 
-from __future__ import annotations
-
 import copy
 import warnings
 from functools import partial

@@ -3,8 +3,6 @@
 The carbon residual comes from the bus mismatches, so the power flow is solved to 1e-11 MVA.
 """
 
-from __future__ import annotations
-
 import json
 import warnings
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Debian machines under systemd-nspawn, on a bridge that leads nowhere else."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

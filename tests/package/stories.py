@@ -3,8 +3,6 @@
 A machine's journal stays in NAME/changes/root/journal.log, in pytest's temporary folder.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -135,7 +133,7 @@ def wait_for_site(machine: Machine, name: str) -> None:
             trust = ssl.create_default_context(cafile=machine.locate(CADDY_ROOT))
             with httpx.Client(verify=trust, trust_env=False) as client:
                 response = client.get(f"https://{machine.address}/", **options)
-        except (OSError, httpx.TransportError):
+        except OSError, httpx.TransportError:
             return False
         return response.status_code < 500
 

@@ -8,8 +8,6 @@ costs without the green attribute) depend on those missing data.
 The last tests show the payoff of misreporting and of splitting, which market rules must allow for.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -5,8 +5,6 @@ real replicas of SDBFT run in the simulator. Our copy gives neither times nor pr
 are compared, and messages exactly.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection
 

@@ -5,8 +5,6 @@ compares. Expected amounts of the stand-in are those computed before this code e
 seeded and give the same numbers everywhere.
 """
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

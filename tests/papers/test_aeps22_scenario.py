@@ -1,7 +1,5 @@
 """The built-in day `aeps22`, which runs the market rules of [AEPS22]."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

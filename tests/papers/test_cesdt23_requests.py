@@ -1,7 +1,5 @@
 """Claims of [CESDT23], 4.2, about a community that trades by requests, and about its price."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

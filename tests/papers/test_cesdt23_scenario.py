@@ -1,7 +1,5 @@
 """The scenario with the market rules of [CESDT23], and what its page says about the result."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

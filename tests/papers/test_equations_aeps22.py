@@ -4,8 +4,6 @@ In the main case, a farm has 100 kWh of renewable energy and a load of 20 kWh. A
 turbine and a load of 150 kWh, of which 100 kWh should be green, at a shortage cost of 0.05 USD/kWh.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Values computed by hand from the equations in docs/papers/cesdt23.md, compared with the code."""
 
-from __future__ import annotations
-
 import msgspec
 import numpy as np
 import pytest

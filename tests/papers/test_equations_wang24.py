@@ -1,7 +1,5 @@
 """Values worked out from the equations in docs/papers/wang24.md, compared with the code."""
 
-from __future__ import annotations
-
 from gridpact.core.model import TieRule
 from gridpact.ledger.orderbook.orders import Orders
 from gridpact.ledger.settlement.composite_score import NO_ENERGY, composite_micro, rate_round

@@ -1,7 +1,5 @@
 """Values worked out from the equations in docs/papers/xiong23.md, compared with the code."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The pages in docs/papers: their commands and modules exist, and their examples run."""
 
-from __future__ import annotations
-
 import csv
 import json
 import re

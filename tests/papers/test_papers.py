@@ -1,7 +1,5 @@
 """The overview of all papers: how claims are evaluated, and that the docs match the results."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

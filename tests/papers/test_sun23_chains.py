@@ -1,7 +1,5 @@
 """The arguments of [SUN23] for several chains and for collecting parameters over UDP."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, replace
 
 import pytest

@@ -6,8 +6,6 @@ solved with pandapower. Each test states the expected results of the double chec
 check and the conservation check. The paper's numbers are in a table that our copy lacks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path

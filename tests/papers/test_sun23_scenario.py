@@ -3,8 +3,6 @@
 `tests/services/test_outsourcing_engines.py` runs it on validators.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -4,8 +4,6 @@ Our copy lacks the paper's table of results. The figures below were computed wit
 from the data of its source [WANG22] and of Bialek's four-bus network.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from tests.unit.energy.carbon.flows import make_flow

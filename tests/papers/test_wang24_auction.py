@@ -6,8 +6,6 @@ traded, Q/S, and the share of load, Q/B. Here the identity is checked on one day
 fitted to the published gains and so are no evidence for them.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import pytest

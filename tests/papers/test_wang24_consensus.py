@@ -1,7 +1,5 @@
 """The vote of [WANG24], section 3.3.2: a block needs N/2 votes of the other N - 1 delegates."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from itertools import combinations
 from typing import Any

@@ -1,7 +1,5 @@
 """Claims of [WANG24], section 4.2, about malicious delegates, and the reading they need."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Source: [WANG24], 4.1.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import nullcontext

@@ -1,7 +1,5 @@
 """The scenario with the market rules of [WANG24] trades in both stages."""
 
-from __future__ import annotations
-
 import csv
 from pathlib import Path
 

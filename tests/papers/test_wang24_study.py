@@ -1,7 +1,5 @@
 """The gains of [WANG24], 4.1, as a range over days, on some days of the study's year."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

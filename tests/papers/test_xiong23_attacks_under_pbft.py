@@ -5,8 +5,6 @@ height. It still halts when a member with a third of the weight is silent, and i
 not show the order of the votes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import pytest

@@ -4,8 +4,6 @@ Our copy lacks the tables of volumes and prices, so the tests check the paper's 
 statements on a short season.
 """
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

@@ -6,8 +6,6 @@ delays elect their first leader and, when it is gone, the next. The numbers are 
 (`pytest -s`); each is from many seeds, all of them counted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 from statistics import mean

@@ -1,7 +1,5 @@
 """The scenario with the market rules of [XIONG23] charges a fine and issues certificates."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

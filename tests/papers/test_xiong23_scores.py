@@ -4,8 +4,6 @@ Our copy lacks the paper's figures. These are the numbers that its formulas give
 trade equal volumes every round, so that each participant's share is 1/15.
 """
 
-from __future__ import annotations
-
 import math
 from itertools import pairwise
 

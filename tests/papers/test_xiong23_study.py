@@ -5,8 +5,6 @@ it compares and how close. All runs are seeded and give the same numbers everywh
 what our copy does not show but its formulas give, as computed before this code existed.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -3,8 +3,6 @@
 The paper does not say when each node switches, so these results concern the reading alone.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from pathlib import Path
 

@@ -4,8 +4,6 @@ This needs pandapower, which publishes the cases. Two generators are added to ca
 flows reverse.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -4,8 +4,6 @@ It predicts each verdict and the resulting holdings. From the product it uses on
 and the policy parameters.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from fractions import Fraction
 from math import ceil, floor

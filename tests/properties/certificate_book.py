@@ -1,7 +1,5 @@
 """Reference model of the certificate order book: a list, matched order by order."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from gridpact.core.model import Side

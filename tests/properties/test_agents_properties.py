@@ -4,8 +4,6 @@ Method: random households run random days slot by slot, with load and PV that di
 forecast. With a perfect forecast, the results must equal the plan.
 """
 
-from __future__ import annotations
-
 from dataclasses import astuple, replace
 
 import pytest

@@ -6,8 +6,6 @@ block. Before the valid allotment come some that are off by one Wh or microgram 
 member's part. Each must be rejected, on execution or at the barrier.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import msgspec

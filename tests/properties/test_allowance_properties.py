@@ -6,8 +6,6 @@ checks the audit invariants after every block. Mutants show that these checks ca
 transactions of one phase must give the same root in any interleaving.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from random import Random

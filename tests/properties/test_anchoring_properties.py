@@ -1,7 +1,5 @@
 """Anchors and packages within a phase give the same state in any order of arrival."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

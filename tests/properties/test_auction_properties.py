@@ -4,8 +4,6 @@ Method: results on random books are checked against the definitions below. A mut
 must fail those checks.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

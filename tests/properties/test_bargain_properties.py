@@ -4,8 +4,6 @@ Method: bids over three slots are solved, proposed and settled on an in-memory l
 that differ from the plan. The bench checks money, escrow and energy after every block.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from functools import cache

@@ -1,7 +1,5 @@
 """A batch run equals the same run with a block for every submission, and passes the audit."""
 
-from __future__ import annotations
-
 import tempfile
 from dataclasses import replace
 from datetime import date

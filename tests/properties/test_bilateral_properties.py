@@ -5,8 +5,6 @@ of every member that fulfilled a slot is compared with the contract prices, and 
 shares paid out. Another transaction order must give the same root.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from random import Random
 

@@ -5,8 +5,6 @@ clearing with the orders. Whole days then run on a ledger, with readings that di
 trades. For each rule, a mutant without it must fail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any

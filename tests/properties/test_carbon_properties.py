@@ -3,8 +3,6 @@
 The networks have losses, loop flows, branches fed from both ends, and parallel and idle branches.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

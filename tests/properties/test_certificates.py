@@ -7,8 +7,6 @@ number must occur once among all holdings and retirements. A final replay must g
 Mutants show that these checks can fail.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from random import Random

@@ -8,8 +8,6 @@ events must not depend on order, block boundaries, header time, height or engine
 these checks can fail.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ audit invariants after every block. In addition, no accepted order or withdrawal
 sender's limit, and no escrow may remain once all slots are final.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

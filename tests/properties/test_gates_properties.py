@@ -5,8 +5,6 @@ trades are curtailed. All meters then read zero, the worst case for the cost of 
 must balance, and no member may end in debt. Mutants with one fault must fail these checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 from typing import Any

@@ -6,8 +6,6 @@ the limits and conserve energy; mutants that curtail too little must fail that c
 values replaced must load as a network or be rejected with a list of problems.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass, replace

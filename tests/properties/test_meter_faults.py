@@ -4,8 +4,6 @@ The four bounds follow from the invariant in `apps/meter/tracking.py`. A seed th
 a bug, or breaks an assumption of that module.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from functools import cached_property
 from itertools import accumulate, pairwise

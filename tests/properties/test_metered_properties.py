@@ -7,8 +7,6 @@ arrive late. Each bill is then compared with the same readings at the tariff, an
 with the value of the shared energy. Mutants with one fault must fail these checks.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field

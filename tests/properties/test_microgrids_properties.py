@@ -1,7 +1,5 @@
 """Certified clearing on random windows: comparison with a reference, and invariants."""
 
-from __future__ import annotations
-
 from itertools import pairwise, product
 
 import numpy as np

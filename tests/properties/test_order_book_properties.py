@@ -4,8 +4,6 @@ Method: compiled and Python matching must both equal a reference implementation,
 checked against the definitions below. Mutants that are wrong in one place must fail those checks.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -3,8 +3,6 @@
 Method: random sides with few names and areas. A mutant that ignores preferences must fail.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from random import Random

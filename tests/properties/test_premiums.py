@@ -6,8 +6,6 @@ at its stated premium. The audit must catch a mutant that copies certificates in
 them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Quorum intersection, checked exhaustively for small groups."""
 
-from __future__ import annotations
-
 from itertools import chain, combinations, pairwise, product
 from random import Random
 

@@ -109,7 +109,7 @@ class RandomBench(TimedBench):
                 wire and decode(wire, encode(self.draw(describe(wire), "")))
                 for wire in (rule.body, rule.payload)
             )
-        except (CodecError, ValueError):
+        except CodecError, ValueError:
             return  # a check across fields rejects the value before execution
         if kind == Kind.PROPOSE:
             self.propose(body)

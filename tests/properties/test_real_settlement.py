@@ -86,7 +86,9 @@ def check_bills(bench, metered, limits, own_supplier):
         bought = [shares[name][index].bought.total_wh for name in MEMBERS]
         sold = [shares[name][index].sold.total_wh for name in MEMBERS]
         assert sum(bought) == sum(sold) == min(sum(needs), sum(surpluses))
-        assert all(map(int.__le__, bought + sold, needs + surpluses)), "no Wh is billed twice"
+        assert all(map(int.__le__, bought + sold, needs + surpluses, strict=True)), (
+            "no Wh is billed twice"
+        )
 
 
 def list_shares(bench):

@@ -6,8 +6,6 @@ the same readings at the tariff. Mutants that accept offers in another order, or
 readings, must fail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from random import Random

@@ -4,8 +4,6 @@ Method: scores, contracts and rounds are drawn at random. A reference evaluates 
 (14)-(18) in fractions, and the integer results must be less than one unit below it.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from random import Random
 

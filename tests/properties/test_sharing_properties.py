@@ -3,8 +3,6 @@
 Mutants with one fault must fail the same checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import pytest

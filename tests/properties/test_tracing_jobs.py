@@ -7,8 +7,6 @@ jobs, the ledger's payments are compared with the pure state machine. Mutants sh
 can fail.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import replace

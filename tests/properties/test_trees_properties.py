@@ -5,8 +5,6 @@ Hypothesis. For the state map, keys are their own hashes and are chosen to share
 which real key hashes almost never do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from hashlib import sha256
 from random import Random

@@ -3,8 +3,6 @@
 Method: numbers are drawn well beyond 64 bits, so that any use of floats would show.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 from hypothesis import given

@@ -3,8 +3,6 @@
 `python -m tests.released.accounts NAME` records them for the folders that no release covers yet.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile

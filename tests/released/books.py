@@ -5,8 +5,6 @@ for October's documents, which are issued in 2025. From 0.4.0 on, the community 
 with an encrypted copy, and the question about another corrected price is still open.
 """
 
-from __future__ import annotations
-
 import json
 from datetime import date
 from pathlib import Path

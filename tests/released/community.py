@@ -4,8 +4,6 @@ The folder is written through commands and HTTP routes only. September 2024 is i
 paid, and the first days of October are settled.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

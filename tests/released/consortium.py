@@ -6,8 +6,6 @@ still open. The partners hold the encrypted copy of the office's records. From 0
 is also the witness. It has confirmed September, and holds October's values before the office does.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

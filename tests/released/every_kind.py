@@ -4,8 +4,6 @@
 follows. `live` is what the ledger holds when it is released, `go_on` what it is continued with.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 import msgspec

@@ -1,7 +1,5 @@
 """The expectations stored with a released ledger, and its continuation through an engine."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 OUT gets a copy of the community OLD for each kill, as the kill has left it.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sqlite3

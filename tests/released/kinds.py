@@ -5,8 +5,6 @@ chain (a "world") on which that row applies. The few types without such a row ha
 their own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path

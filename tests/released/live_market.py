@@ -4,8 +4,6 @@ The market stops on its second day. `home-1` and `home-2` have price limits, and
 device that reported one slot and missed the others.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shutil

@@ -4,8 +4,6 @@ It holds two days of readings with a gap and a replaced meter, prices and orders
 acknowledged the first day's readings, and the rest are pending.
 """
 
-from __future__ import annotations
-
 import shutil
 import tempfile
 from contextlib import closing

@@ -5,8 +5,6 @@
 With `--commit`, that commit first writes the communities that FOLDER still lacks.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -1,7 +1,5 @@
 """Recorder of the Python names that the manual and the examples mention."""
 
-from __future__ import annotations
-
 import inspect
 import json
 import pkgutil

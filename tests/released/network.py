@@ -3,8 +3,6 @@
 Each network has a `next.json` with signed orders for its next block. The keys are for tests only.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from pathlib import Path

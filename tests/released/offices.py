@@ -4,8 +4,6 @@ Both have the members of `community.py`, and September 2024 invoiced. They are w
 commands, except for a battery's reports.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Callable

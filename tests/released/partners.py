@@ -4,8 +4,6 @@ September 2024 was invoiced on one computer. The partners agreed on a higher pri
 weighted Raft, and now run score-based DPoS. Ada's participation factor falls in October.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Recorder of format profiles that users write, each with a file in the layout that it states."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -4,8 +4,6 @@ A community begins as a sequence of the stateful tests. It then gets two runs of
 events that those tests lack, and is copied after each of them, while amounts are still open.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Record a release's data: `python -m tests.released.record NAME [PART ...]`."""
 
-from __future__ import annotations
-
 import os
 import sqlite3
 import sys

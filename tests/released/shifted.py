@@ -4,8 +4,6 @@ The module runs `gridpact ARGUMENTS` with a clock that is OFFSET seconds ahead. 
 real clock can so be recorded and continued at fixed dates, whatever today's date is.
 """
 
-from __future__ import annotations
-
 import runpy
 import sys
 import time

@@ -1,7 +1,5 @@
 """Recorder of a version's commands, routes, keys, columns and codes."""
 
-from __future__ import annotations
-
 import ast
 import json
 import os

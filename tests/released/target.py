@@ -1,7 +1,5 @@
 """Recorder of a community's encrypted copy, with the folder `usb` as its target."""
 
-from __future__ import annotations
-
 import io
 import json
 import shutil

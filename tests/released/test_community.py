@@ -1,7 +1,5 @@
 """Community folders of released versions open, keep their accounts and bill the next month."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """Live markets of released versions resume with their limits and devices."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

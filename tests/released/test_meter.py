@@ -1,7 +1,5 @@
 """Meter stores of released versions return their readings and go on counting."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

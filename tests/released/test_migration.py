@@ -1,7 +1,5 @@
 """Released community folders keep their amounts and their next SEPA files through the migration."""
 
-from __future__ import annotations
-
 import json
 import re
 import sqlite3

@@ -4,11 +4,10 @@
 documented members of a class.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 import pkgutil
+from annotationlib import Format, get_annotations
 from enum import EnumType
 
 import pytest
@@ -43,7 +42,7 @@ def has_member(cls, name):
     bases = [base for base in cls.__mro__ if base.__module__.startswith("gridpact")]
     return (
         hasattr(cls, name)
-        or any(name in inspect.get_annotations(base) for base in cls.__mro__)
+        or any(name in get_annotations(base, format=Format.STRING) for base in cls.__mro__)
         or any(f"self.{name} =" in inspect.getsource(base) for base in bases)
     )
 
@@ -51,7 +50,7 @@ def has_member(cls, name):
 def find_problems(name, record):
     try:
         target = pkgutil.resolve_name(name)
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return ["does not resolve"]
     members = record.get("members", ())
     problems = [f"lost the member {member}" for member in members if not has_member(target, member)]

@@ -1,7 +1,5 @@
 """Trading communities, organisers' markets and consortia of releases bill their next month."""
 
-from __future__ import annotations
-
 import json
 from datetime import datetime
 

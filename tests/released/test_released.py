@@ -4,8 +4,6 @@ Nothing here is ever made to fit: a change that breaks one of these breaks a led
 has. `README.md` says how the next version is recorded.
 """
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from contextlib import closing

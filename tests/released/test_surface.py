@@ -3,8 +3,6 @@
 `test_names.py` checks the Python names.
 """
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The recorder of the next release still fits the code and the table of verdicts."""
 
-from __future__ import annotations
-
 import msgspec
 from tests.released import kinds, record, write
 from tests.released.feeding import Stays

@@ -5,8 +5,6 @@ The market has certificates, carbon, VAT, a witness, and members with different 
 The expected documents are those that the release itself issues when nobody upgrades.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

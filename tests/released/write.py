@@ -3,8 +3,6 @@
 Two runs give the same bytes, because keys, salts, times and names are fixed.
 """
 
-from __future__ import annotations
-
 import shutil
 import tempfile
 from collections import Counter

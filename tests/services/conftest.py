@@ -1,7 +1,5 @@
 """Fixtures for tests that start real processes."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterator
 from contextlib import closing, nullcontext

@@ -1,7 +1,5 @@
 """A mutant validator that returns receipts before its transactions are committed."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Sequence

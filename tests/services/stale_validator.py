@@ -1,7 +1,5 @@
 """A mutant validator that serves reads from its own ledger without a read barrier."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from pathlib import Path

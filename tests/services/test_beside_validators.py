@@ -1,7 +1,5 @@
 """An order submitted to one validator's HTTP API is committed by the whole network."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """EA-DPoS on real processes: a validator with wrong grid data loses its seat."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import date

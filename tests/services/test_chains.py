@@ -1,7 +1,5 @@
 """Child chains on real validators, anchored in a parent chain that verifies their commits."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The invoice checker page in a real browser, compared with `gridpact verify`."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 import zlib

@@ -3,8 +3,6 @@
 `make cometbft` builds the program; without it these tests are skipped, except in CI.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import os
@@ -147,7 +145,7 @@ def height_of(home: Path) -> int:
     """Return the ledger height, or 0 while the ledger is being created or restored."""
     try:
         other = LedgerStore.open(home / "ledger", writable=False)
-    except (InputError, StoreError):
+    except InputError, StoreError:
         return 0
     try:
         return other.height()

@@ -5,8 +5,6 @@ must reach the same state as an uninterrupted run. The commands are forked from 
 preloaded all modules. `GRIDPACT_KILLS=200 pytest -m slow` on this file kills more often.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import resource

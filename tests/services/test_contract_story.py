@@ -1,7 +1,5 @@
 """The story of an organiser's market, in a browser and with the keyboard alone."""
 
-from __future__ import annotations
-
 from playwright.sync_api import Browser
 from tests.services.test_checker import check_file
 from tests.support import contract_story

@@ -1,7 +1,5 @@
 """Commits of real validators, verified offline with two public files of one validator."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from pathlib import Path

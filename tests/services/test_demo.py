@@ -1,7 +1,5 @@
 """`gridpact serve --demo` with its five validators, broken by a guest in the browser."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Elected validators vote and the others follow, in real processes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from pathlib import Path
@@ -35,7 +33,9 @@ class Trade:
     async def elect(self, engine: EnginePort, names: list[str]) -> None:
         """Cast ballots in which two of the three members vote for these validators."""
         wanted = (names, names, [FOLLOWER, *DELEGATES])
-        await self.hand_in(engine, list(map(self.members.ballot, self.members.members, wanted)))
+        await self.hand_in(
+            engine, list(map(self.members.ballot, self.members.members, wanted, strict=True))
+        )
 
     async def day(self, at: str, slot: int) -> None:
         """Trade a slot from gate closure to the end of its day, all through one validator."""

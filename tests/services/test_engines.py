@@ -4,8 +4,6 @@ Network timing must not affect the state: block boundaries, leaders and quorum s
 engines.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Fault injection on validator processes, and mutant validators that it must catch."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from pathlib import Path

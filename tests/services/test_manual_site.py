@@ -1,7 +1,5 @@
 """The manual in a real browser, opened from the disk."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from playwright.sync_api import Browser

@@ -1,7 +1,5 @@
 """Follow the member tutorial in a browser, on the community that the office tutorial creates."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The meter program with a real MQTT broker and a real ledger."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """A monthly run that is killed at any step is finished by the server, which does nothing twice."""
 
-from __future__ import annotations
-
 import os
 import pkgutil
 import signal

@@ -1,7 +1,5 @@
 """A validator joins a network of real processes, none of which restarts."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Browser test of the office pages at phone size: unknown columns, a logo and an issue date."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An outsourced tracing job whose parent and child chains run on validators."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Browser tests at phone size: accessibility, and a price in a live scenario."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 Members whose acknowledgement the leader waited for are credited each day; the leader is not.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.support.participation_day import DAYS, HOMES, expected_scores, scenario_in, took_part

@@ -1,7 +1,5 @@
 """Browser test of passkey sign-in with a virtual authenticator."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

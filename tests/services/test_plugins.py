@@ -1,7 +1,5 @@
 """The example plugin package, installed with pip and used through the command line."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

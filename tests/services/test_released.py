@@ -1,7 +1,5 @@
 """Validator networks of released versions restart on this version and commit a block."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from pathlib import Path

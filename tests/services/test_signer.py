@@ -3,8 +3,6 @@
 `make cometbft` builds the program; without it these tests are skipped, except in CI.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Replaying the traces of a real network reproduces its states and its ledgers' blocks."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from pathlib import Path

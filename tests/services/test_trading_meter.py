@@ -1,7 +1,5 @@
 """The meter program as a real process, against a trading community with one-minute slots."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess

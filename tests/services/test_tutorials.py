@@ -1,7 +1,5 @@
 """Run the tutorials that start processes, command by command in a shell."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -13,8 +13,6 @@ Correction    -4 kWh = -0.70             -8 kWh = -1.40
 At full size, screenshots of all steps are left in pytest's temporary folder.
 """
 
-from __future__ import annotations
-
 import re
 import socket
 import subprocess

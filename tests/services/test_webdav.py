@@ -1,7 +1,5 @@
 """A community copies its records to Debian's Apache, also when that is full, slow or gone."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import closing, contextmanager
 from datetime import date

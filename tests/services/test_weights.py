@@ -4,8 +4,6 @@ The weights change after every settlement round while validators are killed in t
 lost, and the market root must equal that of the embedded engine.
 """
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

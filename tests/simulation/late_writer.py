@@ -1,7 +1,5 @@
 """A mutant of the kill test's writer that acknowledges blocks before they are durable."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The database connection of a running engine is made to fail as SQLite really fai
 a read-only flag, a file size limit or an interruption. The folder is then reopened from scratch.
 """
 
-from __future__ import annotations
-
 import asyncio
 import resource
 import sqlite3

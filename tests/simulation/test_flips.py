@@ -5,8 +5,6 @@ file byte in a copy, and audits that copy. Control cases check that meaningless 
 reported.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

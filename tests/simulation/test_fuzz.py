@@ -4,8 +4,6 @@ The long run is `make fuzz`. Mutants of the engine and application, with one bug
 fuzzer can fail.
 """
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from random import Random

@@ -3,8 +3,6 @@
 A million frames take a few minutes: `gridpact lab fuzz --frames --count 1000000`.
 """
 
-from __future__ import annotations
-
 import json
 from itertools import islice
 

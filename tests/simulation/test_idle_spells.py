@@ -1,7 +1,5 @@
 """Every engine that suspends timers recovers from faults that strike while it is idle."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.searches import search, sized
 

@@ -1,7 +1,5 @@
 """Killed writers lose no acknowledged transaction, and faulty writers are detected."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

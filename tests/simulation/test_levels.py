@@ -1,7 +1,5 @@
 """A parent chain and eight child chains under faults on both levels."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.consensus.raft import Profile

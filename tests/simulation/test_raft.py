@@ -3,8 +3,6 @@
 Each seed that ever failed is kept as a regression test, with the bug that it exposed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

@@ -5,8 +5,6 @@ change with A, B, C and E; then {A, B} is partitioned from {C, D, E}. Source: sp
 section 3.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

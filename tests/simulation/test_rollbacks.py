@@ -1,7 +1,5 @@
 """The signing guard under faults: a rollback, a Byzantine peer, and a power cut of all nodes."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.searches import search, sized
 

@@ -1,7 +1,5 @@
 """Validators that join, leave and rotate keys, under faults and Byzantine replicas."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

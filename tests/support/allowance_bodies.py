@@ -1,7 +1,5 @@
 """One valid transaction of each allowance and instrument kind."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Wire
 from gridpact.core.model import Side
 from gridpact.ledger.allowances.keys import REGISTER

@@ -4,8 +4,6 @@ Each scheme is named after the state of its first cycle. Ann and Dan hold ten al
 scheme that has opened a cycle; in `verified` their emissions amount to four allowances.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -4,8 +4,6 @@ A final slot serves as the barrier. One allowance covers ten grams, so that two 
 several whole allowances in two slots.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

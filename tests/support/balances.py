@@ -1,7 +1,5 @@
 """The full check of a state's balances, as a reference for the running sums."""
 
-from __future__ import annotations
-
 from gridpact.ledger.allowances.balance import allowance_residuals
 from gridpact.ledger.app.conservation import (
     describe_residuals,

@@ -1,7 +1,5 @@
 """Verdict table rows for ballots and rule upgrades."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

@@ -5,8 +5,6 @@ Max has a turbine slightly cheaper than the grid and no bargaining weight, and N
 storage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 

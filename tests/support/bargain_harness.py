@@ -13,11 +13,9 @@ of them green. Bob needs 1,000 Wh, all green.
 Together they save 0.90, a third each.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import msgspec
 import numpy as np
@@ -42,7 +40,7 @@ from gridpact.node import SimulatedKeys
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    IntArray: TypeAlias = NDArray[np.int64]
+    type IntArray = NDArray[np.int64]
 
 PRICE_MAX = 1_000_000
 RULES = BargainRules(

@@ -1,7 +1,5 @@
 """Verdict table rows for bilateral contracts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

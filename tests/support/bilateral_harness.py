@@ -1,7 +1,5 @@
 """An in-memory ledger whose members sign bilateral contracts."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import msgspec

@@ -1,7 +1,5 @@
 """Verdict table rows for slot quotes, block orders and block proposals."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

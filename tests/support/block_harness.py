@@ -1,7 +1,5 @@
 """An in-memory ledger with block orders, whose slots are cleared together."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 

@@ -3,8 +3,6 @@
 The fixture has two settled slots before all others. The totals of the first have been submitted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -11,8 +11,6 @@ Second slot: no sun. The storage gives 150 Wh with 6,000,000 of its 8,000,000 ug
 load, 50 are fed in. The grid adds 990 Wh, 40 are lost; 398,000,000 ug on 1,040 Wh.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

@@ -6,8 +6,6 @@ rooftop PV, and so has Bob, with official certificates. Ann has a battery, a lof
 certificates so far, and some of Sun's certificates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -1,7 +1,5 @@
 """An in-memory ledger with a certificate zone: Sun has rooftop PV, and Ann and Bob consume."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

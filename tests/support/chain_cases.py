@@ -1,7 +1,5 @@
 """Verdict table rows for child chains and their anchors."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

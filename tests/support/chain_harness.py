@@ -1,7 +1,5 @@
 """In-memory child chains: block hashes and the commit certificates that prove them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """Measurement of charts' labels in a real browser."""
 
-from __future__ import annotations
-
 from playwright.sync_api import Page
 
 WIDTHS = (320, 390, 1280)

@@ -1,7 +1,5 @@
 """A community that settles whole days, and its transactions with every fault that they can have."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -3,8 +3,6 @@
 Ada takes a kWh each hour, Sun gives two from 8 to 16 o'clock; energy costs 12 cents and earns 10.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date, timedelta
 from pathlib import Path

@@ -107,7 +107,7 @@ def compute_bilateral_lines(folder):
     _, acceptance = list_accepted(folder, Kind.ACCEPT_OFFER, "m1")[0]
     assert (offer.first_start_s, offered.buyers) == (at(DAY), ["m1"])
     price = offer.price_micro_per_kwh
-    contract_wh = list(map(min, offered.energy_wh, acceptance.energy_wh))
+    contract_wh = list(map(min, offered.energy_wh, acceptance.energy_wh, strict=True))
     assert max(contract_wh) <= DEMAND_WH
     trades = {hour: (min(contract_wh[hour], EXPORT_WH), price) for hour in SUNNY}
     missing_wh = sum(contract_wh) - sum(energy_wh for energy_wh, _ in trades.values())

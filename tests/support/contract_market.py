@@ -3,8 +3,6 @@
 Rosa feeds in 4 kWh each hour from 8 to 16 o'clock. Ada draws 1 kWh each hour, Ben 2 and Cyd 0.5.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 from tests.support.community_folder import FIRST, SUNNY, join, take, with_sender

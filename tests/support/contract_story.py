@@ -26,8 +26,6 @@ The story runs through an HTTP client, and in a real browser without a mouse. At
 the browser leaves screenshots of all steps in pytest's temporary folder.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from csv import DictReader

@@ -3,8 +3,6 @@
 Ada takes 8 kWh a day from 29 October to 2 December, at a price that leaves fractions of a cent.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from itertools import product
 from pathlib import Path

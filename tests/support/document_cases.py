@@ -1,7 +1,5 @@
 """Sample invoices of a small, fictional community."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, timedelta

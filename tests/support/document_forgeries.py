@@ -3,8 +3,6 @@
 Some cases come from a different ledger and use that ledger's check code; see `rebuild`.
 """
 
-from __future__ import annotations
-
 import io
 import json
 from base64 import b64decode, b64encode

@@ -1,7 +1,5 @@
 """EN 16931 validation of invoice XML, with the Schematron rules of `factur-x` run by Saxon."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from importlib.resources import files

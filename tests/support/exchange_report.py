@@ -1,7 +1,5 @@
 """The workbook in which the Austrian data exchange hands energies to a community."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from pathlib import Path

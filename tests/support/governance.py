@@ -1,7 +1,5 @@
 """Proposals and seats for tests of the in-memory ledger."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 from tests.support.ledger_harness import Bench, Signed
 

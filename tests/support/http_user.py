@@ -1,7 +1,5 @@
 """A user without a browser, who takes the steps of `KeyboardUser` through an HTTP client."""
 
-from __future__ import annotations
-
 from http.cookiejar import CookieJar
 from pathlib import Path
 

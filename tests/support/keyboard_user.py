@@ -4,8 +4,6 @@ Both are slow. CI therefore runs axe-core and tabs through a page only if it has
 that is new at this screen width. At full size every page gets both, and leaves a screenshot.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -5,11 +5,8 @@ checks the invariants: money and escrow add up, energy and carbon balance in eve
 state root equals that of a tree rebuilt from all entries.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import cache
-from typing import TypeVar
 
 import msgspec
 from tests.support.balances import balance_violations
@@ -117,7 +114,6 @@ from gridpact.node.engine.signature_worker import verify_signature
 
 Signed = tuple[bytes, bytes]
 """(envelope, salt || payload)"""
-Value = TypeVar("Value", bound=Wire)
 
 OPERATOR, PRICES, METERING = "operator", "prices", "metering"
 AUDITOR = "auditor"
@@ -681,7 +677,7 @@ class Bench:
     def entry(self, key: str) -> Entry | None:
         return self.application.state.entries.get(key)
 
-    def value(self, key: str, kind: type[Value]) -> Value:
+    def value[Value: Wire](self, key: str, kind: type[Value]) -> Value:
         entry = self.application.state.entries[key]
         assert isinstance(entry.value, kind)
         return entry.value

@@ -4,8 +4,6 @@ It serves the three routes that devices use and executes one block per transacti
 its clock.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 import time

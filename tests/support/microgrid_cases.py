@@ -1,7 +1,5 @@
 """Two microgrid problems small enough to solve by hand, with their plans and duals."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Hypothesis strategies for microgrid windows, plans and duals, from 0 to the 64-bit limit."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

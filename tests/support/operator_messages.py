@@ -1,7 +1,5 @@
 """Writers of grid operators' messages in the three standards, and of a disorderly delivery."""
 
-from __future__ import annotations
-
 import gzip
 from datetime import UTC, datetime, time, timedelta
 from random import Random

@@ -4,8 +4,6 @@ import - werk - anger - kirchweg - wind
            `--- schule - heizwerk
 """
 
-from __future__ import annotations
-
 import csv
 from datetime import UTC, datetime, timedelta
 

@@ -3,11 +3,8 @@
 Books have few price levels, so ties are common. Some use values at the ends of their range.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, fields, replace
-from typing import TypeAlias
 
 import numpy as np
 from hypothesis import strategies as st
@@ -28,8 +25,8 @@ from gridpact.ledger.orderbook.reference import (
 from gridpact.ledger.orderbook.reference import allocate_fills as filled_in_order
 from gridpact.markets.auction.reference import match_plain
 
-Match: TypeAlias = Callable[[Orders, Orders, TieRule], Matching]
-Book: TypeAlias = tuple[Orders, Orders]
+type Match = Callable[[Orders, Orders, TieRule], Matching]
+type Book = tuple[Orders, Orders]
 ties = st.sampled_from(list(TieRule))
 COLUMNS = [field.name for field in fields(Orders) if field.name not in {"senders", "book"}]
 """Names of the array fields of `Orders`."""

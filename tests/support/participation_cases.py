@@ -1,7 +1,5 @@
 """Verdict table rows for consensus participation reports."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A short scenario whose validators are members, and the participation in its ledger."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """An in-memory ledger whose validators trade and earn score for consensus participation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import Any

@@ -1,7 +1,5 @@
 """Verdict table rows for routes and trade paths, in a market with a known grid topology."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

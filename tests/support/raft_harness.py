@@ -5,8 +5,6 @@ until its records are on disk, while later events are still processed. Signature
 `run` adds message delays and advances time.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections import deque
 from collections.abc import Callable, Mapping

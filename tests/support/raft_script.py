@@ -24,8 +24,6 @@ Entries are written as `index/term`. Commands:
     show                           print each role, term, commit index, snapshot and log
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -1,7 +1,5 @@
 """Verdict table rows for energy requests and supply offers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

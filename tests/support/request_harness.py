@@ -1,7 +1,5 @@
 """An in-memory ledger whose members request and offer energy."""
 
-from __future__ import annotations
-
 import msgspec
 from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, Bench, Signed, genesis_with
 

@@ -7,8 +7,6 @@
 | 2026-m1-0002 | Rosa | Cyd | 8 | gift | |
 """
 
-from __future__ import annotations
-
 import shutil
 from datetime import date
 

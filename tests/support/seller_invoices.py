@@ -1,7 +1,5 @@
 """An organiser's market with two sellers, whose contracts cover 29 and 30 November."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from tests.support import contract_market

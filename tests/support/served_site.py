@@ -1,7 +1,5 @@
 """Pages on a real port of this machine, for tests with a real browser."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager, nullcontext

@@ -1,7 +1,5 @@
 """The first step of a signer's key rotation."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.node.signer.folder import Rotation, endorse_successor, read_settings

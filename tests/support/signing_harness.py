@@ -3,8 +3,6 @@
 Client and signer are separate processes, as in a running node. FOLDER selects the disk to measure.
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from collections.abc import Callable

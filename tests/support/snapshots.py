@@ -1,7 +1,5 @@
 """Whole snapshots in memory: the reference for the streaming code, and a way to forge files."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.codec import decode, encode, sha256

@@ -1,7 +1,5 @@
 """Test communities with other prices, fees and tax profiles."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from pathlib import Path
 

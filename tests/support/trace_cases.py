@@ -4,8 +4,6 @@ Gridco is postpaid, Lean has no funds, and Cloud-x has submitted two wrong resul
 so no deadline passes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

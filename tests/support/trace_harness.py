@@ -4,8 +4,6 @@ A letter stands for a result: equal letters are equal results, and R is the corr
 the ledger also covers the provider and the phase number, so no two hashes are equal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from tests.support.ledger_harness import (

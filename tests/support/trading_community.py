@@ -3,8 +3,6 @@
 Ada (m1) and Ben (m3) each take a kWh an hour. Sun (m2) feeds in two from 8 to 16 o'clock.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from tests.support import community_folder

@@ -1,7 +1,5 @@
 """Run a tutorial block by block, and compare its documented output with the actual output."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

@@ -1,18 +1,14 @@
 """Waiting in tests, without depending on the speed or load of the machine."""
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 import time
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from types import ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
-
-Result = TypeVar("Result")
 
 HANG_S = 240.0
 """Timeout of every wait for something that must happen. It only ends a test that hangs."""
@@ -79,7 +75,7 @@ class IdleClockLoop(asyncio.SelectorEventLoop):
         self._idle.running_jobs -= 1
 
 
-def run_on_idle_clock(main: Coroutine[Any, Any, Result]) -> Result:
+def run_on_idle_clock[Result](main: Coroutine[Any, Any, Result]) -> Result:
     """Run a coroutine like `asyncio.run`, on an `IdleClockLoop`."""
     with asyncio.Runner(loop_factory=IdleClockLoop) as runner:
         return runner.run(main)

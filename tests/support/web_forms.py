@@ -1,7 +1,5 @@
 """Submission of a page's form with the values that it shows, as a browser does."""
 
-from __future__ import annotations
-
 import re
 from html import unescape
 from html.parser import HTMLParser

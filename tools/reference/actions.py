@@ -1,7 +1,5 @@
 """Generate `docs/reference/python-actions.md` from the actions."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterator
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """Command reference, from the same texts as `--help`."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from itertools import groupby

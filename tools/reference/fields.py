@@ -1,7 +1,5 @@
 """Tables of the keys of a TOML or JSON object, from the msgspec struct that decodes it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from pkgutil import resolve_name
 from typing import Any

@@ -4,8 +4,6 @@ This module imports nothing of gridpact. It finds the calls that create a findin
 arguments through assignments and functions to the literal codes, levels and messages.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import defaultdict

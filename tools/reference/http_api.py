@@ -1,7 +1,5 @@
 """Reference of the HTTP API, from the route handlers that opt in to the OpenAPI description."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from types import SimpleNamespace
 from typing import Any, get_type_hints

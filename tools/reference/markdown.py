@@ -1,7 +1,5 @@
 """Markdown tables, and docstrings converted to Markdown."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

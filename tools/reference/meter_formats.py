@@ -1,7 +1,5 @@
 """Reference of meter file formats, from the bundled profiles and the types that decode them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from tools.reference.fields import format_fields

@@ -1,7 +1,5 @@
 """The generated parts of the manual's pages, and the comments that mark them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from pathlib import Path

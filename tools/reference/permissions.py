@@ -4,8 +4,6 @@ The permissions are stated here and not read from the ledger, so that a rule whi
 more fails `tests/unit/ledger/rules/test_key_table.py` instead of changing the page.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,8 +1,7 @@
 """Reference of the names in `gridpact.__all__`, from their signatures and docstrings."""
 
-from __future__ import annotations
-
 import inspect
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Iterator
 from functools import cached_property
 from typing import Any
@@ -60,8 +59,8 @@ def _describe_class(cls: type) -> Iterator[str]:
     docstrings = read_field_docstrings(cls)
     members = {name: member for name, member in vars(cls).items() if not name.startswith("_")}
     fields = [
-        (f"`{name}`", docstrings.get(name, ""), f"`{getattr(hint, '__forward_arg__', hint)}`")
-        for name, hint in inspect.get_annotations(cls).items()
+        (f"`{name}`", docstrings.get(name, ""), f"`{hint}`")
+        for name, hint in get_annotations(cls, format=Format.STRING).items()
         if not name.startswith("_")
     ]
     properties = [
@@ -77,7 +76,7 @@ def _describe_class(cls: type) -> Iterator[str]:
 
 
 def _describe_function(function: Callable[..., Any]) -> Iterator[str]:
-    signature = inspect.signature(function)
+    signature = inspect.signature(function, annotation_format=Format.STRING)
     parts: list[str] = []
     for name, parameter in signature.parameters.items():
         if parameter.kind is parameter.KEYWORD_ONLY and "*" not in parts:

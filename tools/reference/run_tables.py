@@ -1,7 +1,5 @@
 """Reference of a run's tables, from their definitions and the docstrings below them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

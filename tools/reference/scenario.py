@@ -1,7 +1,5 @@
 """Tables of the keys of a scenario file, from the JSON schema that editors use too."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from importlib import resources

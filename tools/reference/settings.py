@@ -1,7 +1,5 @@
 """Reference of the settings files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from tools.reference.fields import format_fields

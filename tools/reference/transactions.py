@@ -1,7 +1,5 @@
 """Reference of transaction kinds, result codes and state keys, from the ledger's tables."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Callable, Iterator

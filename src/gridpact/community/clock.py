@@ -1,7 +1,5 @@
 """The community's date, which may differ from the date in the machine's time zone."""
 
-from __future__ import annotations
-
 import time
 from datetime import date, datetime
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Creation of a community's folder, with its key, database and ledger."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING

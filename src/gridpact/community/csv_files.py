@@ -1,7 +1,5 @@
 """CSV files that spreadsheets open as text."""
 
-from __future__ import annotations
-
 import csv
 import io
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The marker file of a demo's folder, in which anonymous guests act as the office."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.core.errors import InputError, Problem

@@ -1,7 +1,5 @@
 """Findings: the results of the office's checks, which commands, pages and programs all show."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING

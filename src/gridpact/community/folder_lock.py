@@ -1,7 +1,5 @@
 """The lock by which one program at a time changes a community."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,8 +1,6 @@
 """Lists in JSON files of a community's folder: reports and exports beside its database."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -14,10 +12,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-Item = TypeVar("Item")
 
-
-def read_list(path: Path, kind: type[Item]) -> list[Item]:
+def read_list[Item](path: Path, kind: type[Item]) -> list[Item]:
     """Read a list from a JSON file; return an empty list if the file does not exist.
 
     Raises:

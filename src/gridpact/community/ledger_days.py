@@ -1,7 +1,5 @@
 """Lookups of a day's readings, prices and settlement in the ledger; None if there are none."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

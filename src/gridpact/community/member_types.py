@@ -1,7 +1,5 @@
 """Members and their metering points."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping

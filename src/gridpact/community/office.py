@@ -4,8 +4,6 @@ A single party, `office`, registers members, reports readings, settles days and 
 Anyone can audit the ledger, and an interrupted command is completed by running it again.
 """
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -13,7 +11,7 @@ from contextlib import closing
 from copy import copy
 from dataclasses import dataclass, field
 from datetime import date
-from itertools import filterfalse, groupby
+from itertools import batched, filterfalse, groupby
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
@@ -43,7 +41,7 @@ from gridpact.community.tariffs.agreed import (
     build_price_table,
     require_table_fits,
 )
-from gridpact.core.codec import Wire, WireType
+from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Clock, Party, Verdict
 from gridpact.core.text.translation import Message, Plain
@@ -428,7 +426,7 @@ class Office:
             )
             raise InputError([Problem(SETTINGS, text)])
 
-    def value(self, key: str, wire_type: type[WireType]) -> WireType | None:
+    def value[WireType: Wire](self, key: str, wire_type: type[WireType]) -> WireType | None:
         """Return the value of a ledger entry, or None if it is absent or has another type."""
         entry = self.entries.get(key)
         value = None if entry is None else entry.value
@@ -512,10 +510,9 @@ class Office:
     ) -> None:
         written = 0
         for stage in _split_after_terms(tasks):
-            for first in range(0, len(stage), AT_ONCE):
-                some = stage[first : first + AT_ONCE]
-                self._write(some, Author(OFFICE, key.sign))
-                written += len(some)
+            for batch in batched(stage, AT_ONCE):
+                self._write(batch, Author(OFFICE, key.sign))
+                written += len(batch)
                 if progress is not None:
                     progress(written, len(tasks))
 

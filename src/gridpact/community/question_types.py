@@ -1,7 +1,5 @@
 """Questions: findings that follow from the stored state, and stay until somebody answers them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING

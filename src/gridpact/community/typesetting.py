@@ -1,7 +1,5 @@
 """The Typst compilers that lay out invoices, letters and reports, shared by all threads."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, time
 from functools import cache
 from pathlib import Path

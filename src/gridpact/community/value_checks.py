@@ -1,7 +1,5 @@
 """The checks of a typed price, day or IBAN, which all forms, tables and commands share."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 
 from gridpact.community.findings import Finding, Level

@@ -4,8 +4,6 @@ A score may change with every log entry. A voting weight changes only through a 
 which is committed like any other entry. Weights are equal unless the scenario sets a weight policy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from enum import Enum
 

@@ -3,8 +3,6 @@
 Importing this module loads no engine, so `--help` can list them all cheaply.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, NamedTuple, cast

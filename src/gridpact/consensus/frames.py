@@ -5,10 +5,7 @@ peer, it is signed for this receiver, and its body matches the protocol's messag
 signature covers the receiver so that a vote for one replica cannot be replayed to another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
-from typing import Generic, TypeVar
 
 import msgspec
 
@@ -25,8 +22,6 @@ PAYLOAD_MAX = 1 << 18
 EVIDENCE_MAX = 256
 """Number of bytes of an invalid frame that are kept as evidence."""
 _TAG = b"gridpact/frame/v1"
-
-Message = TypeVar("Message")
 
 
 class Frame(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
@@ -61,7 +56,7 @@ class CertifiedKeys:
         return self._verifier.verify_key(key, data, signature)
 
 
-class Framing(Generic[Message]):
+class Framing[Message]:
     """Encodes, signs, verifies and decodes the frames of one replica.
 
     Args:
@@ -119,7 +114,7 @@ class Framing(Generic[Message]):
             return Suspect(peer, Reason.OVERSIZED, data[:EVIDENCE_MAX])
         try:
             frame = self._open(data)
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
             return Suspect(peer, Reason.MALFORMED, data[:EVIDENCE_MAX])
         # ours: require the canonical encoding. MessagePack has longer encodings of the same value,
         # and corruption can produce one.
@@ -134,7 +129,7 @@ class Framing(Generic[Message]):
             return Suspect(peer, Reason.FORGED, data[:EVIDENCE_MAX])
         try:
             message: Message = self._decode(frame.body)
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
             return Suspect(peer, Reason.MALFORMED, data[:EVIDENCE_MAX])
         return message
 
@@ -142,7 +137,7 @@ class Framing(Generic[Message]):
         """Return the message in a frame that `open` found forged, or None if it is malformed."""
         try:
             message: Message = self._decode(self._open(data).body)
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
             return None
         return message
 

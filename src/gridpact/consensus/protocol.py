@@ -5,8 +5,6 @@ recover from the write-ahead log (WAL), prevent double signing and compact the W
 provides these through one `ConsensusProtocol`, which is registered in `engines.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Annotated, Any, Protocol

@@ -3,8 +3,6 @@
 All protocols use these functions; no other module compares weights.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Protocol

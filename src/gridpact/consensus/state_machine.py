@@ -5,8 +5,6 @@ effects in list order and finishes each before the next, so an effect that follo
 happens only once those records are durable. The simulator and the real node drive the same objects.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Protocol, runtime_checkable
 

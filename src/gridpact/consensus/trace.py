@@ -8,8 +8,6 @@ needs no keys. This module only encodes and decodes; the caller owns the file an
 Validators also create their replicas with `replica_of`, so a replay runs the same code.
 """
 
-from __future__ import annotations
-
 import hashlib
 import struct
 import zlib

@@ -4,8 +4,6 @@ A frame's signature is bound to its receiver. A replica that collects a quorum o
 certificate, which anyone can verify given the collector's name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable
 from typing import Annotated, Any
 

@@ -1,7 +1,5 @@
 """The form of a server's address in settings and options."""
 
-from __future__ import annotations
-
 from urllib.parse import urlsplit
 
 _LOOPBACK = ("localhost", "127.0.0.1", "::1")

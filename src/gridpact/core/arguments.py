@@ -1,7 +1,5 @@
 """Checks of the arguments that programs pass to the Python API."""
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Iterable, Mapping
 from datetime import date
@@ -9,14 +7,13 @@ from itertools import islice
 from numbers import Integral, Number
 from os import PathLike
 from types import NoneType
-from typing import TYPE_CHECKING, Any, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, get_args
 
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
     from types import UnionType
 
-Item = TypeVar("Item")
 
 ITEMS_MAX = 100_000
 """Length of an iterable argument, which may be endless. No scenario has that many members."""
@@ -51,7 +48,7 @@ def check_types(**arguments: tuple[object, type | UnionType]) -> None:
         raise InputError(problems)
 
 
-def list_items(name: str, items: Iterable[Item]) -> list[Item]:
+def list_items[Item](name: str, items: Iterable[Item]) -> list[Item]:
     """Return the items of the argument `name`; raise InputError if there are over `ITEMS_MAX`."""
     listed = list(islice(items, ITEMS_MAX + 1))
     if len(listed) > ITEMS_MAX:

@@ -5,11 +5,9 @@ also accept longer forms of the same number and drop surplus fields, so `decode`
 result and compares. Hashed data contain no floats, maps or default values.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
@@ -40,10 +38,7 @@ class Wire(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=T
     """Base of everything that is encoded canonically. Subclasses have no default values."""
 
 
-WireType = TypeVar("WireType", bound=Wire)
-
-
-def plus(value: WireType, **more: int) -> WireType:
+def plus[WireType: Wire](value: WireType, **more: int) -> WireType:
     """Return a copy of `value` with the given numbers added to its fields."""
     sums = {name: getattr(value, name) + number for name, number in more.items()}
     return msgspec.structs.replace(value, **sums)
@@ -103,7 +98,7 @@ def _exceeds_int64(items: list[object]) -> bool:
     return False
 
 
-def decode(wire_type: type[WireType], data: bytes) -> WireType:
+def decode[WireType: Wire](wire_type: type[WireType], data: bytes) -> WireType:
     """Decode the value that `data` canonically encodes.
 
     Raises:

@@ -4,8 +4,6 @@ When the ledger rules reject a well-formed transaction, they return a `Verdict` 
 raise no exception.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Bounded reads, atomic writes, and file locks that are released when a process ends."""
 
-from __future__ import annotations
-
 import os
 import secrets
 import shutil
@@ -99,12 +97,9 @@ def read_text(path: Path | Traversable, bytes_max: int | None = TEXT_BYTES_MAX) 
 
 
 def walk_files(folder: Path) -> Iterator[Path]:
-    """Yield the regular files under a folder that a running program may be changing.
-
-    Unlike `Path.rglob` in Python 3.11, this skips a subfolder that is deleted meanwhile.
-    """
-    for parent, _, names in os.walk(folder):
-        yield from filter(Path.is_file, (Path(parent, name) for name in names))
+    """Yield the regular files under a folder that a running program may be changing."""
+    for parent, _, names in folder.walk():
+        yield from filter(Path.is_file, (parent / name for name in names))
 
 
 def make_folder(path: Path) -> None:

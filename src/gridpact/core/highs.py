@@ -1,7 +1,5 @@
 """Solving with HiGHS in a process in which other code may have used it first."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -5,8 +5,6 @@ A community's trading day needs less than that in plain Python, so it never impo
 choice depends on problem sizes alone, and both paths return the same bits.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -14,9 +12,7 @@ from contextvars import ContextVar
 from functools import cache, cached_property, update_wrapper
 from pathlib import Path
 from types import FunctionType
-from typing import Any, TypeVar, cast
-
-Function = TypeVar("Function", bound=Callable[..., Any])
+from typing import Any, cast
 
 KERNEL_SIZE_MIN = 1_000_000
 """Number of array elements, summed over all calls, after which a kernel is compiled.
@@ -60,7 +56,7 @@ def count_elements(*arguments: object) -> int:
     return sum(getattr(argument, "size", 0) for argument in arguments)
 
 
-def kernel(
+def kernel[Function: Callable[..., Any]](
     size: Callable[..., int] = count_elements,
     *,
     uncompiled: Callable[..., Any] | None = None,
@@ -133,7 +129,9 @@ def _compile_callee(function: Callable[..., Any]) -> Callable[..., Any]:
     return jit(nogil=True)(_link(function))
 
 
-def jit(signature: str | None = None, **options: Any) -> Callable[[Function], Function]:
+def jit[Function: Callable[..., Any]](
+    signature: str | None = None, **options: Any
+) -> Callable[[Function], Function]:
     """Import numba and compile a function as `numba.njit` does, with a disk cache if possible.
 
     A read-only installation whose user has no home directory compiles in each run, because numba

@@ -1,7 +1,5 @@
 """numba's disk cache of machine code, whose failures only cost the time to compile again."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

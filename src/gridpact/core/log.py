@@ -1,7 +1,5 @@
 """Loggers that keep standard output free for results."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from typing import TYPE_CHECKING, Any, cast

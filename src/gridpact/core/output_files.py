@@ -4,8 +4,6 @@ A hidden list has the hash of every output. Nothing else is ever deleted, and a 
 way is renamed within the folder, so that even a killed command loses none.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -146,7 +144,7 @@ def read_file_list(folder: Path) -> dict[str, Output]:
     try:
         content = (folder / FILE_LIST).read_bytes()
         listed = msgspec.json.decode(content, type=dict[str, Output] | list[str])
-    except (OSError, msgspec.DecodeError):
+    except OSError, msgspec.DecodeError:
         return {}
     # Version 0.3.2 listed only the names.
     return dict.fromkeys(listed, Output("")) if isinstance(listed, list) else listed

@@ -3,8 +3,6 @@
 `docs/contributing/extending.md` lists the entry point groups and the signatures of their functions.
 """
 
-from __future__ import annotations
-
 import hashlib
 from functools import cache
 from importlib.metadata import EntryPoint, entry_points

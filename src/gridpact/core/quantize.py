@@ -4,24 +4,19 @@ All functions round half to even and never overflow. NaN, infinities and out-of-
 rejected with their index and value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from decimal import Decimal
 from itertools import starmap
 from struct import Struct
-from typing import TYPE_CHECKING
 
 import numpy as np
+from numpy.typing import NDArray
 
 from gridpact.core.errors import GridpactError, invariant
 from gridpact.core.units import PPM, QUANTITY_MAX, SECONDS_PER_HOUR, WH_PER_KWH
 
-if TYPE_CHECKING:
-    from numpy.typing import NDArray
-
-    FloatArray = NDArray[np.float64]
-    IntArray = NDArray[np.int64]
+FloatArray = NDArray[np.float64]
+IntArray = NDArray[np.int64]
 
 FLOAT_EXACT_MAX = 2**53
 """Above this, a float64 cannot distinguish neighbouring integers."""

@@ -5,8 +5,6 @@ it runs. Markets are loaded on demand, so that `--help` can list them quickly.
 `docs/contributing/extending.md` shows how to add one.
 """
 
-from __future__ import annotations
-
 from enum import Flag, auto
 from importlib import import_module
 from typing import Any, NamedTuple

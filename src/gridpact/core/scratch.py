@@ -5,8 +5,6 @@ Debian 13 keeps /tmp in memory, and deletes what was not used for 10 days there,
 locked folder with all its content, and a folder without a lock is the leftover of a killed process.
 """
 
-from __future__ import annotations
-
 import os
 import platform
 import shutil
@@ -60,7 +58,7 @@ def make_scratch_folder(label: str = "", parent: Path | None = None) -> Path:
         folder = Path(tempfile.mkdtemp(_SUFFIX, _PREFIX + label, parent))
         try:
             _locks[folder] = _lock_folder(folder)
-        except (BlockingIOError, FileNotFoundError):
+        except BlockingIOError, FileNotFoundError:
             continue  # Another process mistook it for a leftover.
         except OSError:
             pass  # Where folders cannot be locked, as on Windows, none counts as abandoned.

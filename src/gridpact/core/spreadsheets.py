@@ -1,7 +1,5 @@
 """Protection against formula injection in tables that are opened in a spreadsheet."""
 
-from __future__ import annotations
-
 import re
 
 FORMULA, NUMBER = r"^[=+\-@\t\r]", r"^-?\d+(\.\d+)?$"

@@ -1,7 +1,5 @@
 """Settings for a process that gridpact owns, as opposed to a program that imports it."""
 
-from __future__ import annotations
-
 import gc
 import os
 import sys

@@ -3,8 +3,6 @@
 Connections between validators do not use it, because they pin each other's certificates.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 from contextlib import suppress
@@ -23,8 +21,8 @@ def create_tls_context() -> ssl.SSLContext:
     replace. Without these variables it also trusts Mozilla's, if certifi is installed.
     """
     context = ssl.create_default_context()
-    # Python 3.13 turns both flags on. The strict one rejects an authority that `openssl req -x509`
-    # has made, so upgrading the system would cut off a server that the user has chosen to trust.
+    # The strict flag rejects an authority that `openssl req -x509` has made, and so would cut off
+    # a server that the user has chosen to trust.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     if not (os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR")):

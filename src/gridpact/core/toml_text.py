@@ -1,7 +1,5 @@
 """Parsing of TOML text from a user, in time and memory that grow linearly with its length."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from typing import Any

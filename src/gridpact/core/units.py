@@ -12,8 +12,6 @@ price x energy is money without a remainder: micro/kWh x Wh = micro/1000 = nano.
 Numbers are Python ints here. The encoding takes signed 64 bits and rejects values beyond that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.core.errors import InvariantError, invariant

@@ -4,23 +4,21 @@ A ledger records only the name of such a rule, `function.NAME`. Any process can 
 prove its bills; executing its blocks needs the function, which `using_rule` supplies.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 import traceback
+from annotationlib import Format
 from contextlib import contextmanager
 from contextvars import ContextVar
 from datetime import UTC, datetime
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from gridpact.core.errors import GridpactError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-Value = TypeVar("Value")
 
 FUNCTION_PREFIX = "function."
 """Start of the name of a market whose rule is a function."""
@@ -41,7 +39,7 @@ class UserFunctionError(GridpactError):
         self.original, self.explanation = original, explanation
 
 
-class MarketTable(dict[str, Value]):
+class MarketTable[Value](dict[str, Value]):
     """Markets by name. It also looks up `function.NAME` markets, but does not list them."""
 
     def __init__(self, listed: Mapping[str, Value], build: Callable[[str], Value]) -> None:
@@ -54,7 +52,7 @@ class MarketTable(dict[str, Value]):
         return self._build(name)
 
 
-def call_user_function(
+def call_user_function[Value](
     function: Callable[..., Value], describe: Callable[[], str], *arguments: object
 ) -> Value:
     """Call a user's function; `describe` names it and its member and slot for an error.
@@ -80,11 +78,19 @@ def using_rule(rule: Callable[..., Any] | None) -> Iterator[None]:
         current_rule.reset(token)
 
 
+def read_signature(function: Callable[..., Any]) -> inspect.Signature:
+    """Return the signature of a user's function, whose annotations may name undefined types.
+
+    Users import such types under `TYPE_CHECKING`, and evaluating them would raise a NameError.
+    """
+    return inspect.signature(function, annotation_format=Format.FORWARDREF)
+
+
 def takes_totals(rule: Callable[..., Any] | None) -> bool:
     """Return whether a market rule prices metered totals; no other kind needs four arguments."""
     try:
-        parameters = inspect.signature(rule).parameters.values() if rule is not None else ()
-    except (TypeError, ValueError):  # Some compiled functions have no signature.
+        parameters = read_signature(rule).parameters.values() if rule is not None else ()
+    except TypeError, ValueError:  # Some compiled functions have no signature.
         return False
     needed = [p.name for p in parameters if p.default is p.empty and p.kind < p.VAR_POSITIONAL]
     return len(needed) == TOTALS_ARGUMENTS and needed[0] != "book"

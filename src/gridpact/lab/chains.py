@@ -1,7 +1,5 @@
 """A parent chain and the community chains that it anchors, each a network of validators."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Communities that trade on separate chains, with one carbon trace across all of them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields, replace

@@ -4,8 +4,6 @@ They speak the protocol of `simulation.outsourcing.providers` on standard input 
 only when their behaviour is requested by name.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """The sender's details with which benchmarks and rehearsals can issue invoices."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 _SENDER = {

@@ -1,7 +1,5 @@
 """Load generator that submits signed orders to the validators of a running network."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass

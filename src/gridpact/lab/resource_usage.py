@@ -1,7 +1,5 @@
 """The processor time and the memory that this process has used."""
 
-from __future__ import annotations
-
 import resource
 import sys
 

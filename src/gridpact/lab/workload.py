@@ -5,8 +5,6 @@ sent after the receipts of everything before it. The workload signs with simulat
 the sending.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Sequence

@@ -13,8 +13,6 @@ The folders and modules form layers. Each imports only from those that are liste
 The exported names are imported lazily, so that a signer, which needs none of them, starts faster.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.lazy_exports import export_lazily

@@ -4,8 +4,6 @@ All keys are created before the genesis or a proposal names them, so one file pe
 all that the others need.
 """
 
-from __future__ import annotations
-
 import shlex
 import ssl
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A development network for trials, tests and studies: one process per validator on one machine."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os
@@ -75,7 +73,7 @@ async def request_status(home: Path, wait_s: float = 2.0) -> NodeStatus | None:
                 return await engine.status()
             finally:
                 await engine.close()
-    except (TimeoutError, GridpactError):
+    except TimeoutError, GridpactError:
         return None
 
 

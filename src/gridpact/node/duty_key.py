@@ -5,8 +5,6 @@ another node. A new key waits in a file of its own, and replaces `duty-key.json`
 has it for that party.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Starts the engine of a run: in this process, or as a validator network on this machine."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import AsyncIterator, Sequence

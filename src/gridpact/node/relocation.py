@@ -1,7 +1,5 @@
 """The replacement of a validator's files by those for a successor chain, with the same keys."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from contextlib import closing

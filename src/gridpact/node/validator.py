@@ -1,7 +1,5 @@
 """Base class of validators: the RPC and metrics servers, and the shutdown sequence."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from abc import ABC, abstractmethod

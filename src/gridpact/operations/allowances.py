@@ -1,7 +1,5 @@
 """Allowances in a real market: the duty that advances their cycles, and members' orders."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 
 from gridpact.core.model import Side

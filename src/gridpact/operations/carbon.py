@@ -4,8 +4,6 @@ A member's import register counts as its load and its export register as its gen
 traced on the grid model if the community has one. Otherwise all members draw the same mix.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path

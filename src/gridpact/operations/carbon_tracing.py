@@ -5,8 +5,6 @@ yields floating-point shares, which the largest remainder method rounds to integ
 Retracing the same energies therefore gives the same micrograms.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import compress, count
 from operator import mul
@@ -180,8 +178,10 @@ class SlotTracer:
         lost_mw = _sum_rows(flow.p_from_mw) + _sum_rows(flow.p_to_mw)
         lost_mw += _sum_rows(flow.p_load_mw[:, homes.shunt])
         exported_mw = _sum_rows(flow.p_load_mw[:, homes.export])
-        sums = list(map(_balance_energies, slots, lost_mw.tolist(), exported_mw.tolist()))
-        emitted_ug = list(map(self._sum_emissions, slots, sums))
+        sums = list(
+            map(_balance_energies, slots, lost_mw.tolist(), exported_mw.tolist(), strict=True)
+        )
+        emitted_ug = list(map(self._sum_emissions, slots, sums, strict=True))
         # Emissions are divided by the carbon that reached loads, storages, export and loss.
         consumers_wh = [
             [*load_wh, *charged_wh, total["exported_wh"], total["lost_wh"]]
@@ -201,7 +201,7 @@ class SlotTracer:
         generated_ug = self._rules.generation_mg_per_kwh * sums["generated_wh"]
         if inputs.generation_mg_per_kwh is not None:
             _, generated_wh, _, _ = inputs.energies_wh
-            generated_ug = sum(map(mul, generated_wh, inputs.generation_mg_per_kwh))
+            generated_ug = sum(map(mul, generated_wh, inputs.generation_mg_per_kwh, strict=True))
         return (
             inputs.import_mg_per_kwh * sums["imported_wh"],
             generated_ug,
@@ -284,7 +284,9 @@ def _build_carbon(
         lost_ug=lost_ug,
         exported_ug=exported_ug,
     )
-    return slot, list(map(MemberCarbon, *energies_wh, load_ug, charged_ug, discharged_ug))
+    return slot, list(
+        map(MemberCarbon, *energies_wh, load_ug, charged_ug, discharged_ug, strict=True)
+    )
 
 
 def _sum_rows(values: FloatArray) -> FloatArray:

@@ -4,8 +4,6 @@ Offers rest in the book. A bid is placed only where an offer is cheap enough, be
 have no spare certificates and bids for all of them would fill the ledger.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator
 from datetime import date, timedelta

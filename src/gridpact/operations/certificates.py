@@ -1,7 +1,5 @@
 """The issuer's duties to issue and expire certificates, and members' retirements."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import date, timedelta
 from functools import lru_cache

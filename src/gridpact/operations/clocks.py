@@ -1,7 +1,5 @@
 """The clocks that drive the loop."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

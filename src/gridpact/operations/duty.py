@@ -4,8 +4,6 @@ A duty is a pure function of the ledger and the time, so a restart needs no jour
 with the role can take over. An agent has the same signature, but may keep state of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Rotation of a node's duty key, and the duties of a running node that follow it."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The duty of an elected validator to confirm that it is up to date and able to vote."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The duty that confirms a validator's erasures, and the list of those that are outstanding."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

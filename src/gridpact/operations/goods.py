@@ -1,8 +1,7 @@
 """The order book for goods in a real market: the duty to match it, and members' standing orders."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
+from itertools import batched
 from typing import NamedTuple, cast
 
 from gridpact.core.model import Clock, Side, SlotState
@@ -104,8 +103,8 @@ def plan_orders(
         for good, order in sorted(wanted.items())
         if standing.get(good) != order
     ]
-    for first in range(0, len(changes), STANDING_ORDERS_MAX):
-        payload = StandingOrders(changes[first : first + STANDING_ORDERS_MAX])
+    for batch in batched(changes, STANDING_ORDERS_MAX):
+        payload = StandingOrders(list(batch))
         what = f"update the orders for {register}"
         yield Request(Kind.STANDING_ORDERS, SetStandingOrders(register), payload, what)
 

@@ -1,7 +1,5 @@
 """The validators' duties in governance: enacting approved proposals, and taking a new seat."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from gridpact.core.model import Party

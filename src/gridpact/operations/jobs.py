@@ -1,7 +1,5 @@
 """Background execution of slow computations, such as solver runs."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import threading

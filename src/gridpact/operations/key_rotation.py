@@ -1,7 +1,5 @@
 """Rotation of a validator's signing key that is on the ledger, while the network runs."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

@@ -5,8 +5,6 @@ and when the leader proposes a wrong result or none. Ours: rounds are numbered b
 by the engine's blocks, so every node derives the same order from the ledger alone.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.consensus.engines import ENGINES

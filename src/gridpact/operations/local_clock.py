@@ -1,7 +1,5 @@
 """The clock of a time zone, as the yearly rule that the ledger evaluates for price windows."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from datetime import date, datetime
@@ -65,5 +63,5 @@ def is_clock_of(clock: LocalClock, time_zone: str, first_day: date) -> bool:
     """Return whether a clock is that of a time zone, by this computer's time zone data."""
     try:
         return clock == build_clock(time_zone, first_day)
-    except (ValueError, OverflowError):  # A proposal can name any zone and any day.
+    except ValueError, OverflowError:  # A proposal can name any zone and any day.
         return False

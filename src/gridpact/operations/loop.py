@@ -5,8 +5,6 @@ with a batch in flight is skipped until the outcome is known, however long that 
 sent twice and no party waits for another.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -1,7 +1,5 @@
 """The metering operator's duty: slot readings from files, and estimates for missing ones."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from typing import cast

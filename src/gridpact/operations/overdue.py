@@ -1,7 +1,5 @@
 """The list of overdue work: each task with its due time and the responsible party."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The operator's duty: advance slots through their phases, and apply deferred transactions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

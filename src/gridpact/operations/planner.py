@@ -1,7 +1,5 @@
 """One round of calling all duties, isolated from duties that raise or hang."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Collection, Hashable, Sequence

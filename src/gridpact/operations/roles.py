@@ -1,7 +1,5 @@
 """The duties of each role."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 from pathlib import Path

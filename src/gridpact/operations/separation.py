@@ -1,7 +1,5 @@
 """The warning for a consortium whose rules do not separate duties from money yet."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Runs the loop of a node's folder: on its own embedded engine, or beside its validator."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import threading

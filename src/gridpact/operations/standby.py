@@ -1,7 +1,5 @@
 """Election-free choice between nodes that run the same duties."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """The price authority's duty: each day's tariff, from the market terms."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import date
 from itertools import groupby

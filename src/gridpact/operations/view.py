@@ -1,14 +1,12 @@
 """Read-only views of a ledger's state, from which duties and agents derive transactions."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
-from gridpact.core.codec import Wire, WireType, decode
+from gridpact.core.codec import Wire, decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Clock, Party, Role
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
@@ -21,8 +19,6 @@ from gridpact.ledger.rules.timetable import DayPlan, list_plans, schedule_key
 from gridpact.ledger.rules.transactions import Claim, Kind
 from gridpact.ledger.succession.types import IMPORT
 from gridpact.node.storage.store import LedgerStore
-
-_Result = TypeVar("_Result")
 
 
 class DeferredTransaction(NamedTuple):
@@ -48,14 +44,14 @@ class LedgerView(ABC):
     def keys(self, prefix: str) -> list[str]:
         """Return the keys that start with a prefix, sorted."""
 
-    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+    def get[WireType: Wire](self, key: str, wire_type: type[WireType]) -> WireType | None:
         """Return the value under a key, or None; raise InvariantError if it has another type."""
         value = self.value(key)
         if value is None or isinstance(value, wire_type):
             return value
         raise InvariantError(f"{key} is a {type(value).__name__}, not a {wire_type.__name__}")
 
-    def scan(self, prefix: str, wire_type: type[WireType]) -> dict[str, WireType]:
+    def scan[WireType: Wire](self, prefix: str, wire_type: type[WireType]) -> dict[str, WireType]:
         """Return the values whose keys start with a prefix, sorted by key."""
         return {key: cast("WireType", self.get(key, wire_type)) for key in self.keys(prefix)}
 
@@ -63,7 +59,9 @@ class LedgerView(ABC):
         """Return the names that follow a prefix in the keys, such as the parties after `party/`."""
         return [key.removeprefix(prefix) for key in self.keys(prefix)]
 
-    def scan_by_name(self, prefix: str, wire_type: type[WireType]) -> dict[str, WireType]:
+    def scan_by_name[WireType: Wire](
+        self, prefix: str, wire_type: type[WireType]
+    ) -> dict[str, WireType]:
         """Return the result of `scan` by the names that follow the prefix."""
         values = self.scan(prefix, wire_type)
         return {key.removeprefix(prefix): value for key, value in values.items()}
@@ -88,7 +86,9 @@ class LedgerView(ABC):
         """Return a market's unfinished days in chronological order."""
         return list_plans(self, market)
 
-    def recall(self, name: Hashable, compute: Callable[..., _Result], *args: object) -> _Result:
+    def recall[Result](
+        self, name: Hashable, compute: Callable[..., Result], *args: object
+    ) -> Result:
         """Return `compute(state, *args)`, possibly as it was cached under a name.
 
         The result must depend only on the arguments and on the values of `state.get`.
@@ -139,7 +139,7 @@ class _RecordingReader:
         self._state = state
         self._keys = keys
 
-    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+    def get[WireType: Wire](self, key: str, wire_type: type[WireType]) -> WireType | None:
         self._keys.add(key)
         return self._state.get(key, wire_type)
 
@@ -161,7 +161,9 @@ class StateView(EntriesView):
             self._plans = (sources, list_plans(self, market))
         return self._plans[1].copy()
 
-    def recall(self, name: Hashable, compute: Callable[..., _Result], *args: object) -> _Result:
+    def recall[Result](
+        self, name: Hashable, compute: Callable[..., Result], *args: object
+    ) -> Result:
         """Return a cached result, unless its arguments or an entry behind any result changed."""
         watched = self._state.entries.watched
         if self not in watched:
@@ -171,7 +173,7 @@ class StateView(EntriesView):
         if cached is None or cached[0] != args:
             reader = _RecordingReader(self, watched[self])
             cached = self._results[name] = (args, compute(reader, *args))
-        result: _Result = cached[1]
+        result: Result = cached[1]
         return result
 
     def keys(self, prefix: str) -> list[str]:

@@ -4,8 +4,6 @@
 scenario is the title of its golden file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import groupby
 from typing import Any, NamedTuple

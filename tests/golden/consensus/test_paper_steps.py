@@ -4,8 +4,6 @@ Docstrings in `raft/` name the steps that each function implements. The scripts 
 under a profiler that records which functions are called.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

@@ -4,8 +4,6 @@
 file; review the diff before committing it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

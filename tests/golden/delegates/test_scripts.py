@@ -13,8 +13,6 @@ review the diff. Commands:
     crash a, start a
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

@@ -7,8 +7,6 @@ Python version. The root is also hard-coded here, out of reach of `make golden`;
 requires an entry in docs/reference/formats.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from tests.support.ledger_harness import DAY, LENGTH_S, METERING, SLOT, UNIT, Bench, Signed

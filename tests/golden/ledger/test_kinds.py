@@ -5,8 +5,6 @@ requires a new transaction type or an entry in docs/reference/formats.md. Keys, 
 chain id are constants, so nothing depends on simulated keys.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -5,8 +5,6 @@ descending precedence: each has its own fault and, where they can be combined, t
 below it, so the verdict shown is the first in the documented order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

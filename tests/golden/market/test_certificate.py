@@ -1,7 +1,5 @@
 """The bytes of a clearing certificate: they are on ledgers and never change their meaning."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from tests.support.microgrid_cases import one_hour, two_hours

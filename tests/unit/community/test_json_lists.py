@@ -1,7 +1,5 @@
 """Lists in a community's folder that cannot be read."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.community.json_lists import read_list

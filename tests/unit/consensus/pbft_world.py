@@ -1,7 +1,5 @@
 """Simulated networks of PBFT or a derived protocol, optionally with Byzantine replicas."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
 

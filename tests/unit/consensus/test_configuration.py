@@ -1,7 +1,5 @@
 """Validity of configurations, and the ranking of members."""
 
-from __future__ import annotations
-
 from gridpact.consensus.configuration import (
     VOTERS_MAX,
     Configuration,

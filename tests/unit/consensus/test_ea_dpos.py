@@ -1,7 +1,5 @@
 """EA-DPoS: the agent lottery, committee elections and absence reports by supervisors."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

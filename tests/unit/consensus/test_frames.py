@@ -1,7 +1,5 @@
 """Frame rejection, and the binding of a signature to its sender, receiver and chain."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from nacl.exceptions import BadSignatureError
@@ -90,7 +88,7 @@ def test_frames_work_with_ed25519_signatures() -> None:
         def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
             try:
                 VerifyKey(bytes(key.verify_key)).verify(data, signature)
-            except (BadSignatureError, ValueError):
+            except BadSignatureError, ValueError:
                 return False
             return True
 

@@ -1,7 +1,5 @@
 """Improved PBFT: committee rotation by points, and rejection of forged points."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

@@ -1,7 +1,5 @@
 """The Raft log: snapshot, entries and configuration tracking."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.consensus.configuration import configuration_of

@@ -1,7 +1,5 @@
 """PBFT in the simulator: exact message counts, crashes and Byzantine leaders."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from hashlib import sha256
 

@@ -5,8 +5,6 @@ replica's votes, lock or commits. The replica under test is `c` of the members `
 committed one block and voted for the next. `e` is a learner.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from hashlib import sha256
 from itertools import product

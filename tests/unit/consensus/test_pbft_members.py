@@ -1,7 +1,5 @@
 """PBFT membership and weight changes, and commit proofs across them."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, framing, propose, world_of

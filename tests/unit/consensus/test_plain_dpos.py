@@ -1,7 +1,5 @@
 """Classic DPoS: the longest chain wins, and blocks commit at the confirmation depth."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

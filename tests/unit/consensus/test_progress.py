@@ -1,7 +1,5 @@
 """Replication progress when the leader's picture of a follower is stale or wrong."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from gridpact.consensus.raft.progress import Progress

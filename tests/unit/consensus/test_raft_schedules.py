@@ -6,8 +6,6 @@ leader per term, nothing commits before it is durable on a quorum, no index comm
 no correct replica is suspected. Afterwards all faults heal and the group must make progress.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Recovery from Raft's WAL: every prefix yields a state that the replica was once in."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.raft_harness import Group

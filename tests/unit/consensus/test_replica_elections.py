@@ -1,7 +1,5 @@
 """Raft elections: voting, candidacy, stepping down, and persistence before replies."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Raft replication: appends, commits, reads, snapshots, flow control and slow disks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from random import Random
 

@@ -1,7 +1,5 @@
 """Raft weight and membership changes, with and without joint consensus."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.raft_harness import Group
 

@@ -1,7 +1,5 @@
 """Hardened DPoS: proposer turns, bans, and rejection of forged queues."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from hypothesis import given

@@ -4,8 +4,6 @@ The tests use the same `World` that drives Raft. The last one shows a gap of our
 Byzantine delegate of three forks the chain if the application accepts two blocks.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from random import Random
 

@@ -1,7 +1,5 @@
 """Hardened SDBFT: under synchrony it survives the paper's fork, and each safeguard is needed."""
 
-from __future__ import annotations
-
 import pytest
 from tests.unit.consensus.pbft_world import SECOND_US, Answers, framing, propose, world_of
 

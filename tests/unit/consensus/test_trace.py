@@ -1,7 +1,5 @@
 """The trace format: round trips, truncation and detection of corruption."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 import msgspec

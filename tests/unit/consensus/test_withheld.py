@@ -4,8 +4,6 @@ In the paper profile they still prove the block, and so do the next leader's for
 the hardened profile, the signatures that a leader can collect alone prove nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from hashlib import sha256
 

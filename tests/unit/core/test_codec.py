@@ -4,8 +4,6 @@ A table covers single faults. Property tests then generate values for every ledg
 field types, and encode them in canonical and in longer forms.
 """
 
-from __future__ import annotations
-
 import hashlib
 import importlib
 import pkgutil

@@ -1,7 +1,5 @@
 """Construction of user-facing errors."""
 
-from __future__ import annotations
-
 import pickle
 
 import pytest

@@ -1,7 +1,5 @@
 """Floats and decimal text are rounded half to even, and invalid values are rejected."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from fractions import Fraction
 

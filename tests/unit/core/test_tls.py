@@ -85,7 +85,7 @@ def start_server(tmp_path, monkeypatch, request):
 
     def create_strict():
         context = create_usual()
-        context.verify_flags |= ssl.VERIFY_X509_STRICT  # Python 3.13 does this.
+        context.verify_flags |= ssl.VERIFY_X509_STRICT  # This is Python's default.
         return context
 
     monkeypatch.setattr(ssl, "create_default_context", create_strict)

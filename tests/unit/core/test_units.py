@@ -1,7 +1,5 @@
 """Integer units have exact products, and divisions round as their names state."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.core.errors import InvariantError

@@ -1,7 +1,5 @@
 """The load generator on a failing network, and the choice of voting policy."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any, cast
 

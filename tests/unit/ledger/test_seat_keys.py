@@ -1,7 +1,5 @@
 """The transaction that replaces a validator's signing key."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 

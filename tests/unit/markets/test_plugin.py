@@ -1,7 +1,5 @@
 """Trades of plug-in markets are accepted only if they respect the orders."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Fixtures shared by the tests of validators."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path

@@ -4,8 +4,6 @@ The tests store the small day of `carbon_harness` up to its final slots. Every c
 database must be detected, and every export or proof must open the state's commitments.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import sqlite3

@@ -1,7 +1,5 @@
 """Validator processes: which of them run, and the logging of their unhandled exceptions."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import sys

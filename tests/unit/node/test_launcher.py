@@ -1,7 +1,5 @@
 """A run on a network of validators, one of which stops by itself."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import subprocess

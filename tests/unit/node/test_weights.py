@@ -1,7 +1,5 @@
 """Block records name the voting weights in force, and the audit recomputes them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

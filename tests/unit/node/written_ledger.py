@@ -1,7 +1,5 @@
 """The chain of `ledger_harness`, written to a ledger folder block by block."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.support.ledger_harness import (

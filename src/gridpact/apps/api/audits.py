@@ -1,7 +1,5 @@
 """`gridpact.audit`: replay a stored ledger, with the function that cleared its market."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.apps.api.functions import Function, hide_frames

@@ -1,7 +1,5 @@
 """`gridpact.clear("bilateral")`: settlement of contracts against meter readings, as tables."""
 
-from __future__ import annotations
-
 import warnings
 
 import numpy as np

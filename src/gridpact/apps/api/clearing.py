@@ -1,10 +1,11 @@
 """One clearing of an order book, on arrays or data frames."""
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since importing Polars would slow the start.
+from __future__ import annotations  # noqa: TID251
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal
 
 import numpy as np
 
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.quantize import IntArray
 
-Book: TypeAlias = "pl.DataFrame | Mapping[str, Any]"
+type Book = pl.DataFrame | Mapping[str, Any]
 """One side of an order book: named columns of integers, as numpy arrays, series or lists."""
 
 REQUIRED = ("price_micro_per_kwh", "energy_wh")

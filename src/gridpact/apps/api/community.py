@@ -1,15 +1,12 @@
 """A community's office from Python, with the same actions as the commands and the web app."""
 
-from __future__ import annotations
-
 import os
-from collections.abc import Collection
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import date
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Generic
 
 from gridpact.apps.api.request_values import build_request
 from gridpact.community import clock, question_types
@@ -18,10 +15,12 @@ from gridpact.community.actions.backups.copier import finish_copy, secure_export
 from gridpact.community.actions.backups.office_key import check_key
 from gridpact.community.actions.governance.anchoring import anchor_if_due
 from gridpact.community.actions.payments.bookings import Question, list_unmatched
-from gridpact.community.actions.types import Action, Plan, Preview, Result, Session
+from gridpact.community.actions.types import Action, Plan, Session
 from gridpact.community.backups.restore import is_restored
 from gridpact.community.database.requests import LoggedRequest
+from gridpact.community.findings import Finding
 from gridpact.community.folder_lock import lock_folder
+from gridpact.community.member_types import Person
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.views.books.accountant.export import AccountantFile, export_bookings
@@ -31,21 +30,15 @@ from gridpact.community.views.books.records import read_records
 from gridpact.community.views.history import list_requests
 from gridpact.community.views.questions import list_questions
 from gridpact.community.views.summary.service import MoneyView
+from gridpact.community.views.summary.types import MoneySummary
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.node.signer.keyfile import SigningKey, unlock, unlock_with
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
-    from gridpact.community.findings import Finding
-    from gridpact.community.member_types import Person
-    from gridpact.community.views.summary.types import MoneySummary
-
 
 @dataclass(frozen=True)
-class Receipt(Generic[Result]):
+class Receipt[Result]:
     """The outcome of a request."""
 
     summary: str
@@ -80,7 +73,7 @@ class Community:
         self._mail_password = mail_password or os.environ.get("GRIDPACT_MAIL_PASSWORD", "")
         self._cache = Office.open(self.folder, may_lack_members=is_restored(self.folder)).cache
 
-    def plan(self, action: Action[Preview, Result]) -> Plan[Preview]:
+    def plan[Preview, Result](self, action: Action[Preview, Result]) -> Plan[Preview]:
         """Return an action's changes and findings, without applying it.
 
         Raises:
@@ -91,7 +84,7 @@ class Community:
         with _advise_settings():
             return action.plan(office, clock.today(office))
 
-    def apply(
+    def apply[Preview, Result](
         self,
         action: Action[Preview, Result],
         plan: Plan[Preview] | None = None,
@@ -201,7 +194,7 @@ class Community:
         """Return the table of accounts for `datev` or `bmd`, as TOML for `SaveAccountTable`."""
         return read_table_text(self.folder, program)
 
-    def _open(self, action: Action[Preview, Result]) -> Office:
+    def _open[Preview, Result](self, action: Action[Preview, Result]) -> Office:
         # The member table is how a restored backup gets its later members back.
         may_lack_members = action.name == "members" and is_restored(self.folder)
         return Office.open(self.folder, may_lack_members=may_lack_members, cache=self._cache)

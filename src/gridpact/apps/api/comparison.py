@@ -1,7 +1,5 @@
 """`gridpact compare markets`: simulate one day in every compatible market and compare."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import FIRST_COMPLETED, Future, wait

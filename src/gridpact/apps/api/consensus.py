@@ -1,7 +1,5 @@
 """`simulate_consensus` and `simulate_delegates`: the papers' protocols and elections, simulated."""
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import astuple

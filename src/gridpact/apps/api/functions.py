@@ -1,12 +1,9 @@
 """Market rules and strategies that are passed as functions, and the display of their errors."""
 
-from __future__ import annotations
-
-import inspect
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import wraps
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import InputError, Problem, closest
@@ -16,6 +13,7 @@ from gridpact.core.user_functions import (
     UserFunctionError,
     name_function,
     name_market,
+    read_signature,
     show_value,
     takes_totals,
 )
@@ -25,8 +23,6 @@ from gridpact.simulation.scenario.market_settings import in_market
 if TYPE_CHECKING:
     from gridpact.core.model import Scenario
 
-Arguments = ParamSpec("Arguments")
-Value = TypeVar("Value")
 Function = Callable[..., Any]
 Strategies = Function | Mapping[str, Function]
 """One strategy for all members, or strategies by member id."""
@@ -93,7 +89,7 @@ def _check_function(where: str, function: object, arguments: int) -> list[Proble
     if not callable(function):
         return [Problem(where, f"{show_value(function)} is not a function; pass one")]
     try:
-        inspect.signature(function).bind(*[None] * arguments)
+        read_signature(function).bind(*[None] * arguments)
     except TypeError as error:
         message = (
             f"{name_function(function)} cannot be called with its context: {error}; take the "
@@ -105,7 +101,9 @@ def _check_function(where: str, function: object, arguments: int) -> list[Proble
     return []
 
 
-def hide_frames(function: Callable[Arguments, Value]) -> Callable[Arguments, Value]:
+def hide_frames[**Arguments, Value](
+    function: Callable[Arguments, Value],
+) -> Callable[Arguments, Value]:
     """Raise the errors of a user's input or function without gridpact's own frames.
 
     An exception of a user's function keeps its type and traceback, and gets a note on the call.

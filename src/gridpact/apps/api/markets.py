@@ -1,14 +1,13 @@
 """`gridpact.clear`: one clearing of orders, contracts or microgrids, as data frames."""
 
-from __future__ import annotations
-
-import inspect
 import reprlib
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from functools import cache, partial
 from numbers import Real
-from typing import TYPE_CHECKING, Any, Literal, overload
+from typing import Any, Literal, overload
+
+import polars as pl
 
 from gridpact.apps.api.bilateral import clear_contracts
 from gridpact.apps.api.microgrids import clear_window
@@ -17,15 +16,10 @@ from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import SlotTariff
 from gridpact.core.registry import BUILT_IN_ORDER_BOOKS, MARKETS, order_books
 from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX
-from gridpact.core.user_functions import name_market, takes_totals, using_rule
+from gridpact.core.user_functions import name_market, read_signature, takes_totals, using_rule
 from gridpact.markets.order_book import result_tables
 from gridpact.markets.order_book.io import explain_cents
 from gridpact.markets.order_book.table_clearing import clear_table
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
-    import polars as pl
 
 
 @overload
@@ -160,7 +154,7 @@ def _list_options(function: Callable[..., object]) -> dict[str, bool]:
     """Return a market's options, which are keyword-only arguments, and whether each is required."""
     return {
         name: parameter.default is parameter.empty
-        for name, parameter in inspect.signature(function).parameters.items()
+        for name, parameter in read_signature(function).parameters.items()
         if parameter.kind is parameter.KEYWORD_ONLY
     }
 

@@ -1,6 +1,7 @@
 """Bargaining between microgrids: load a trading window from a file and clear it."""
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since the solvers are in an extra.
+from __future__ import annotations  # noqa: TID251
 
 import reprlib
 from collections.abc import Iterable, Mapping, Sequence

@@ -3,8 +3,6 @@
 The simulation is imported on use, because it needs the extra `outsourcing`.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
@@ -23,17 +21,15 @@ from gridpact.apps.api.tracing import Factor, load_series
 from gridpact.apps.api.units import convert_units
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem, install
-from gridpact.core.model.carbon import SolvedFlow
+from gridpact.core.model.carbon import FloatArray, SolvedFlow
 from gridpact.core.model.trace_jobs import PROVIDERS_MAX, SUBSTATIONS_MAX, TraceMode
 from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.energy.carbon.checks import check_flow, check_intensity
-from gridpact.energy.carbon.io.flow_series import PYTHON_NAMES
+from gridpact.energy.carbon.io.flow_series import PYTHON_NAMES, ArgumentNames, FlowSeries
 from gridpact.energy.carbon.series import trace_series
 
 if TYPE_CHECKING:
-    from gridpact.core.model.carbon import FloatArray
-    from gridpact.energy.carbon.io.flow_series import ArgumentNames, FlowSeries
     from gridpact.simulation.outsourcing.jobs import Hosts, OutsourcedRun
     from gridpact.simulation.outsourcing.packages import Part
 

@@ -1,7 +1,5 @@
 """A run whose members vote in a simulated protocol, as `gridpact run --profile` selects it."""
 
-from __future__ import annotations
-
 import dataclasses
 import time
 from pathlib import Path

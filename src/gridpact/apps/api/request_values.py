@@ -3,8 +3,6 @@
 Its hash is stored, so the text must stay the same when a later release adds a field to the action.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import MISSING, Field, fields, is_dataclass
 from pathlib import Path

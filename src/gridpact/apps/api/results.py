@@ -1,13 +1,14 @@
 """A finished run as data frames, with its ledger and provenance."""
 
-from __future__ import annotations
-
 import weakref
+from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import Self
+
+import polars as pl
 
 from gridpact.apps.api.audits import audit
 from gridpact.apps.api.trade_frames import GATES, build_orders, build_scores, build_trades
@@ -16,6 +17,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import RunResult
 from gridpact.core.scratch import remove_scratch_folder
 from gridpact.core.version import __version__
+from gridpact.ledger.kernel.proofs import ProofFile
 from gridpact.node import LedgerStore, prove_bill
 from gridpact.node.verification.audit import AuditReport
 from gridpact.node.verification.prover import prove_carbon
@@ -25,14 +27,7 @@ from gridpact.simulation.reports.export.table_files import table
 from gridpact.simulation.reports.export.tables import frame_of
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.runner.stored_results import keep_ledgers_open
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    import polars as pl
-
-    from gridpact.ledger.kernel.proofs import ProofFile
-    from gridpact.simulation.runner.trade_log import TradeLog
+from gridpact.simulation.runner.trade_log import TradeLog
 
 
 @dataclass(frozen=True, slots=True)

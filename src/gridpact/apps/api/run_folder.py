@@ -1,7 +1,5 @@
 """Write a run's output folder: ledger, reports and tables."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import time
@@ -104,7 +102,7 @@ def is_run_folder(folder: Path) -> bool:
         return True
     try:
         summary = json.loads(read_bytes(folder / MANIFEST, DATA_BYTES_MAX))
-    except (OSError, ValueError, RecursionError, InputError):
+    except OSError, ValueError, RecursionError, InputError:
         return False
     return isinstance(summary, dict) and summary.keys() >= {"scenario", "traded_wh"}
 

@@ -1,13 +1,11 @@
 """`gridpact.run`: simulate a scenario and return its results."""
 
-from __future__ import annotations
-
 import dataclasses
 import warnings
 from collections.abc import Mapping, Sequence
 from numbers import Integral
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from gridpact.apps.api.functions import Function, Strategies, add_functions, hide_frames
 from gridpact.apps.api.replays import run_with_profile
@@ -40,8 +38,6 @@ from gridpact.simulation.study.physics import PhysicsCache
 
 DAYS_MAX = 366
 SEED_MAX = 2**63 - 1
-
-Answer = TypeVar("Answer")
 
 
 @hide_frames

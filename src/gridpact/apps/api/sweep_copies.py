@@ -4,8 +4,6 @@ Workers outlive a sweep, so a user's module that they imported could be an older
 in such a module may therefore be pickled as a reference to its name.
 """
 
-from __future__ import annotations
-
 import io
 import pickle
 import sys
@@ -55,7 +53,12 @@ class _ValuePickler(cloudpickle.Pickler):  # type: ignore[misc]
 
     def reducer_override(self, obj: Any) -> Any:
         """Return how to rebuild an object, or NotImplemented to pickle it as usual."""
-        is_known = isinstance(obj, FunctionType | type) or type(obj) in self.dispatch_table
+        if isinstance(obj, FunctionType):
+            try:
+                return super().reducer_override(obj)
+            except NameError:  # cloudpickle evaluates annotations, whose types may be undefined.
+                return super().reducer_override(_copy_without_annotations(obj))
+        is_known = isinstance(obj, type) or type(obj) in self.dispatch_table
         if is_known or not callable(obj):
             return super().reducer_override(obj)
         module = getattr(obj, "__module__", None) or "builtins"
@@ -73,6 +76,21 @@ class _ValuePickler(cloudpickle.Pickler):  # type: ignore[misc]
             name = reduction if isinstance(reduction, str) else getattr(obj, "__name__", obj)
             raise pickle.PicklingError(f"{name} has a decorator that prevents copies")
         return reduction
+
+
+def _copy_without_annotations(function: FunctionType) -> FunctionType:
+    """Return an equal function, which does not name the types imported under `TYPE_CHECKING`."""
+    copy = FunctionType(
+        function.__code__,
+        function.__globals__,
+        argdefs=function.__defaults__,
+        closure=function.__closure__,
+        kwdefaults=function.__kwdefaults__,
+    )
+    vars(copy).update(vars(function))
+    for name in ("__module__", "__name__", "__qualname__", "__doc__"):
+        setattr(copy, name, getattr(function, name))
+    return copy
 
 
 def _add_cache(function: Callable[..., object], parameters: dict[str, Any]) -> object:

@@ -1,7 +1,5 @@
 """Functions as values of a sweep: their labels, their hashes, and their copies for each run."""
 
-from __future__ import annotations
-
 import hashlib
 import inspect
 import io

@@ -1,7 +1,5 @@
 """Tables of the gains in a sweep by member and group, and their means over seeds."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING

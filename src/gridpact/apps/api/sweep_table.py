@@ -3,8 +3,6 @@
 A run's members are written before its row, so that a crash leaves no row without them.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import os

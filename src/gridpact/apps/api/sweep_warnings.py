@@ -1,7 +1,5 @@
 """Warnings about results that a sweep's table of runs does not show at a glance."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

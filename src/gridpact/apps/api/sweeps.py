@@ -1,7 +1,5 @@
 """`gridpact.sweep` and `sweep_gains`: run a scenario over a grid of values, in parallel."""
 
-from __future__ import annotations
-
 import traceback
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -1,20 +1,20 @@
 """`gridpact.trace`: carbon flow tracing for the buses, loads, sources and branches of a grid."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import cached_property
 from numbers import Number
 from os import fspath
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias, cast
+from typing import Any, Literal, cast
 
 import numpy as np
+import polars as pl
+from numpy.typing import NDArray
 
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, shown
-from gridpact.core.model.carbon import FlowToTrace, SolvedFlow, Trace
+from gridpact.core.model.carbon import FloatArray, FlowToTrace, IntArray, SolvedFlow, Trace
 from gridpact.energy.carbon import Store
 from gridpact.energy.carbon.io.flow_series import (
     PYTHON_NAMES,
@@ -33,13 +33,7 @@ from gridpact.energy.carbon.io.solved_flow_reference import (
 from gridpact.energy.carbon.series import StoreStates, TracedPart, gains_power, trace_series
 from gridpact.simulation.reports.carbon.tables import build_shares_frame, frames_of, over_time
 
-if TYPE_CHECKING:
-    import polars as pl
-    from numpy.typing import NDArray
-
-    from gridpact.core.model.carbon import FloatArray, IntArray
-
-Factor: TypeAlias = "float | tuple[float, float] | str"
+type Factor = float | tuple[float, float] | str
 """An emission factor: t/MWh, a (low, high) interval, or a technology name."""
 
 

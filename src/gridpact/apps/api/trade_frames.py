@@ -1,7 +1,5 @@
 """All orders, trades, gates and scores of a run as data frames."""
 
-from __future__ import annotations
-
 from operator import attrgetter
 from typing import TYPE_CHECKING
 

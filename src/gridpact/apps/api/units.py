@@ -1,7 +1,5 @@
 """`gridpact.convert_units`: a table in kWh, kW, kg and currency instead of exact units."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from contextlib import suppress
 from functools import lru_cache

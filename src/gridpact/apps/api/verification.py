@@ -1,7 +1,5 @@
 """Verify proofs of bills and carbon statements offline, without trusting the ledger's operator."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from gridpact.core.arguments import check_types

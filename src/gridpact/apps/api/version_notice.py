@@ -1,7 +1,5 @@
 """The notice that a scenario has an old version."""
 
-from __future__ import annotations
-
 import sys
 
 from gridpact.simulation.scenario.loader import VERSION

@@ -6,8 +6,6 @@ Only the requested command is imported. `--help` imports those of a group, so ea
 heavy dependencies inside its function; `verify` runs with the base dependencies alone.
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 import signal

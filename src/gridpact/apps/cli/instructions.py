@@ -1,7 +1,5 @@
 """Arguments and output that `community instruct` and `meter instruct` share."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any

@@ -1,9 +1,7 @@
 """Prompt for the interpretation of a meter file whose format is ambiguous."""
 
-from __future__ import annotations
-
 import sys
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import typer
 
@@ -12,15 +10,13 @@ from gridpact.apps.cli.output import progress_bar
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-Result = TypeVar("Result")
-
 
 def can_ask() -> bool:
     """Test whether there is a terminal on which the user can answer a question."""
     return sys.stdin.isatty() and sys.stderr.isatty()
 
 
-def read_with_questions(
+def read_with_questions[Result](
     read: Callable[[Mapping[str, str]], Result], settings: Mapping[str, str]
 ) -> Result:
     """Call `read` with the settings, and add the user's choice whenever a file is ambiguous.

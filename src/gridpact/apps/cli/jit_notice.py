@@ -1,7 +1,5 @@
 """A note on stderr when a large run waits for the compiler."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import AbstractContextManager, nullcontext
 from functools import cache

@@ -1,7 +1,5 @@
 """The groups that import a command of the tree only when it is needed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, MutableMapping
 from datetime import date
 from pkgutil import resolve_name

@@ -1,7 +1,5 @@
 """`manual`: the pages of the documentation, which come with the package."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Mapping

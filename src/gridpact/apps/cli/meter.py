@@ -1,7 +1,5 @@
 """`meter`: the smart meter gateway, which runs on a small computer beside the meter."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import signal
@@ -93,7 +91,7 @@ def run(file: Settings) -> None:
 
     try:
         asyncio.run(run_until_terminated())
-    except (KeyboardInterrupt, asyncio.CancelledError):
+    except KeyboardInterrupt, asyncio.CancelledError:
         typer.echo("Stopped. All readings are stored.")
 
 

@@ -1,7 +1,5 @@
 """A household's import and export, from the meter files that it has downloaded."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`meter invest`: the earnings and payback time of a battery or of more solar power."""
 
-from __future__ import annotations
-
 import calendar
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
@@ -64,7 +62,7 @@ def is_settings_file(path: Path) -> bool:
         return True
     try:
         return bool(parse_toml(read_text(path, _SETTINGS_BYTES_MAX)))
-    except (InputError, ValueError):
+    except InputError, ValueError:
         return False
 
 

@@ -1,7 +1,5 @@
 """Shared command output: JSON and tables on stdout; errors, logs and progress on stderr."""
 
-from __future__ import annotations
-
 import json
 import logging
 import os

@@ -1,7 +1,5 @@
 """The progress bar of all long commands. It is imported only for a terminal."""
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The output that `community schedule` and `meter schedule` share."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING
 

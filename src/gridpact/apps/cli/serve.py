@@ -1,7 +1,5 @@
 """`gridpact serve`: pages for members, office, auditors and visitors."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 

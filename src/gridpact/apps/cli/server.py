@@ -1,7 +1,5 @@
 """`gridpact server`: run communities and validators as services of this machine."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

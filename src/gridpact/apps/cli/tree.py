@@ -3,8 +3,6 @@
 To add a command, add a row. Its docstring is the text of its own `--help`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 

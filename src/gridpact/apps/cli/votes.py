@@ -1,7 +1,5 @@
 """Options and output that `community vote` and `meter vote` share."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import typer

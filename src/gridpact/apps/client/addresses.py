@@ -1,7 +1,5 @@
 """Keep the passwords that an address may contain out of messages."""
 
-from __future__ import annotations
-
 import html
 import json
 import re

@@ -1,7 +1,5 @@
 """Protection of a task's cancellation against network libraries that lose it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -12,9 +10,8 @@ from typing import Any, cast
 def preserve_cancellation() -> Iterator[None]:
     """Raise CancelledError if the task was cancelled in the block, and the block did not raise it.
 
-    In Python 3.11, `asyncio.wait_for` drops a cancellation that arrives together with its result,
-    and aiomqtt awaits every acknowledgement with it. An error while a connection closes replaces
-    the cancellation too. A task that retries forever would then never stop.
+    An error while a connection closes replaces the cancellation, and a library may drop one that
+    arrives together with its result. A task that retries forever would then never stop.
     """
     task = cast("asyncio.Task[Any]", asyncio.current_task())
     earlier = task.cancelling()  # Cleanup code may still use the network.

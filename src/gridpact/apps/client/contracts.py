@@ -1,7 +1,5 @@
 """A member's supply contracts in the HTTP API: the messages, and the signing of a step."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Callable, Sequence
 from datetime import date

@@ -4,8 +4,6 @@ The new key is stored beside the old one before the ledger learns of it. A progr
 ledger no longer has looks into both files, so it needs no restart, even if the rotation was killed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from abc import ABC, abstractmethod
@@ -51,7 +49,7 @@ class KeyFile(ABC):
             try:
                 if self.read_public_key(path) == public_key:
                     return self.unlock(path)
-            except (InputError, FileNotFoundError):
+            except InputError, FileNotFoundError:
                 continue
         return None
 

@@ -1,14 +1,12 @@
 """A client with which a member reads its account and sends orders, instructions and contracts."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import date, datetime
 from functools import partial
 from os import PathLike
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -62,7 +60,6 @@ from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.instructions import encode_instructions
 
-Result = TypeVar("Result")
 _SEND_ATTEMPTS = 3
 _REJECTED = range(400, 500)
 """HTTP statuses of a request that the server has not passed on."""
@@ -317,7 +314,7 @@ class MemberClient:
         )
 
     @starts_a_loop
-    def _call(
+    def _call[Result](
         self, action: Callable[[Server, Signer], Awaitable[Result]], *, needs_trading: bool = True
     ) -> Result:
         async def connect() -> Result:

@@ -1,7 +1,5 @@
 """The requests and responses with which a member reads its own data, for server and client."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal
 
 import msgspec

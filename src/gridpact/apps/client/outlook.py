@@ -1,10 +1,8 @@
 """A home's schedule, grid limits and expected prices, for the server and the meter program."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
-from typing import Annotated, Literal, TypeVar
+from typing import Annotated, Literal
 
 import msgspec
 from msgspec import Meta
@@ -30,9 +28,6 @@ class Interval(msgspec.Struct, frozen=True):
         """Return whether a time, given in Unix seconds, lies within the span."""
         # Local times compare wrongly in the hour that is repeated when daylight saving time ends.
         return self.start.timestamp() <= at_s < self.end.timestamp()
-
-
-IntervalType = TypeVar("IntervalType", bound=Interval)
 
 
 class ScheduleEntry(Interval, frozen=True):
@@ -174,5 +169,7 @@ class Outlook(msgspec.Struct, frozen=True):
         )
 
 
-def _select(intervals: Sequence[IntervalType] | None, at_s: float) -> list[IntervalType]:
+def _select[IntervalType: Interval](
+    intervals: Sequence[IntervalType] | None, at_s: float
+) -> list[IntervalType]:
     return [item for item in intervals or () if item.includes(at_s)]

@@ -1,7 +1,5 @@
 """Causes and remedies for orders that the market rejects."""
 
-from __future__ import annotations
-
 from gridpact.apps.client.messages import STATE_PATH, MemberState
 from gridpact.apps.client.server import Server
 from gridpact.apps.client.signer import Signer

@@ -1,16 +1,15 @@
 """HTTP client for a community server: market details, public ledger values, transactions."""
 
-from __future__ import annotations
-
 from base64 import b64encode
-from typing import TYPE_CHECKING, Annotated, Any, Self, TypeVar
+from itertools import batched
+from typing import TYPE_CHECKING, Annotated, Any, Self
 
 import msgspec
 from msgspec import Meta
 
 from gridpact.apps.client.addresses import format_address
 from gridpact.apps.client.cancellation import preserve_cancellation
-from gridpact.core.codec import CodecError, Name, WireType, decode
+from gridpact.core.codec import CodecError, Name, Wire, decode
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Verdict
 from gridpact.core.tls import create_tls_context, explain_certificate_error
@@ -19,7 +18,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from types import TracebackType
 
-Response = TypeVar("Response")
 MAX_BATCH = 500
 """Maximum number of keys or transactions that the server accepts in one request."""
 TIMEOUT_S = 30.0
@@ -99,7 +97,9 @@ class Server:
         """Fetch the market's name, genesis hash, slot length and current time."""
         return await self.request("GET", "/api/market", None, Market)
 
-    async def values(self, kind: type[WireType], keys: Sequence[str]) -> list[WireType | None]:
+    async def values[WireType: Wire](
+        self, kind: type[WireType], keys: Sequence[str]
+    ) -> list[WireType | None]:
         """Fetch public values of one type in key order, with None for missing keys."""
         try:
             return [
@@ -112,8 +112,8 @@ class Server:
     async def encoded_values(self, keys: Sequence[str]) -> list[bytes | None]:
         """Fetch the canonical bytes of public values of any types."""
         encoded: list[bytes | None] = []
-        for start in range(0, len(keys), MAX_BATCH):
-            body = {"keys": list(keys[start : start + MAX_BATCH])}
+        for batch in batched(keys, MAX_BATCH):
+            body = {"keys": batch}
             encoded += (await self.request("POST", "/api/ledger/values", body, _Values)).values
         if len(encoded) != len(keys):
             raise ServerError(f"{self.address} returned {len(encoded)} values for {len(keys)} keys")
@@ -126,8 +126,8 @@ class Server:
             for envelope, payload in signed
         ]
         outcomes: list[_TransactionResult] = []
-        for start in range(0, len(transactions), MAX_BATCH):
-            body = {"transactions": transactions[start : start + MAX_BATCH]}
+        for batch in batched(transactions, MAX_BATCH):
+            body = {"transactions": batch}
             response = await self.request(
                 "POST", "/api/ledger/transactions", body, _TransactionResults
             )
@@ -144,7 +144,9 @@ class Server:
             raise ServerError(text)
         return verdicts
 
-    async def request(self, method: str, path: str, body: Any, kind: type[Response]) -> Response:
+    async def request[Response](
+        self, method: str, path: str, body: Any, kind: type[Response]
+    ) -> Response:
         """Send a JSON body and decode the response; raise ServerError if there is no valid one."""
         import httpx
 
@@ -176,7 +178,7 @@ def _describe_failure(body: str) -> str:
     try:
         problems = msgspec.json.decode(body)["problems"]
         text = "; ".join(f"{problem['where']}: {problem['message']}" for problem in problems)
-    except (msgspec.DecodeError, RecursionError, LookupError, TypeError):
+    except msgspec.DecodeError, RecursionError, LookupError, TypeError:
         text = body[:200]  # such as a proxy's error page
     # Control characters would reach the terminal and the log.
     return "".join(filter(str.isprintable, " ".join(text.split())))[:500]

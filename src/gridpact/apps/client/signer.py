@@ -1,7 +1,5 @@
 """Signing of a party's transactions and requests for a server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from http import HTTPStatus
 
@@ -13,7 +11,7 @@ from gridpact.apps.client.messages import (
     SignedRequest,
     compute_request_digest,
 )
-from gridpact.apps.client.server import Market, Response, Server, ServerError
+from gridpact.apps.client.server import Market, Server, ServerError
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party
@@ -59,7 +57,7 @@ class Signer:
             raise InputError([Problem("key", text)])
         return party.nonce
 
-    async def fetch(self, server: Server, path: str, kind: type[Response]) -> Response:
+    async def fetch[Response](self, server: Server, path: str, kind: type[Response]) -> Response:
         """Fetch the party's own data with a signed request.
 
         Raises:
@@ -76,7 +74,9 @@ class Signer:
                 raise
         return await self.send_signed(server, path, kind)
 
-    async def send_signed(self, server: Server, path: str, kind: type[Response]) -> Response:
+    async def send_signed[Response](
+        self, server: Server, path: str, kind: type[Response]
+    ) -> Response:
         """Send a request that signs a fresh challenge."""
         challenge = (await server.request("POST", CHALLENGE_PATH, None, Challenge)).challenge
         digest = compute_request_digest(self.market.genesis, path, self.party, challenge)

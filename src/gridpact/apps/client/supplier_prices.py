@@ -3,8 +3,6 @@
 The member gives retail prices with VAT, as on its supplier's bill. The record has them without.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import date
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Entry point of the demo's background processes, which `processes.run_village` starts."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """The demo's process that completes the village after its pages have opened."""
 
-from __future__ import annotations
-
 import math
 import os
 from typing import TYPE_CHECKING

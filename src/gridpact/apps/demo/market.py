@@ -1,7 +1,5 @@
 """The demo's process that founds the village, and then runs its duties, agents and meters."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -1,7 +1,5 @@
 """The demo's process that keeps the region's parent chain, on which the village anchors."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import suppress

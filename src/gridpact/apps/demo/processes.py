@@ -4,8 +4,6 @@ Its market, its history, each validator and the parent chain get a process of th
 end when a pipe from this process closes, so none outlives it.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

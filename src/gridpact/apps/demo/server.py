@@ -1,7 +1,5 @@
 """`gridpact serve --demo`: the ordinary site over a village that is founded anew now and then."""
 
-from __future__ import annotations
-
 import signal
 import sys
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The process of one of the demo's validators."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Parse Markdown pages into HTML, searchable sections and links between pages."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The manual's pages, so that a page can link to them for users who have no terminal."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """Build the manual's site: page layout, navigation by book, previous and next links, search."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Locate and read the manual's pages in the repository or in the installed package."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

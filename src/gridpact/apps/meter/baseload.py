@@ -1,7 +1,5 @@
 """Estimate a household's base load and detect unusual days, using easily checked medians."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, timedelta
 from statistics import median

@@ -1,7 +1,5 @@
 """The household's MQTT broker, to which both meters and this program publish."""
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Annotated
 

@@ -4,8 +4,6 @@ A Raspberry Pi has no real-time clock: after a power cut it resumes from the tim
 it reaches a time server.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

@@ -1,7 +1,5 @@
 """Daily energy costs, the gain from sharing, and the savings from shifting a load."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The key in a meter's device file."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

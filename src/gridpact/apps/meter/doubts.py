@@ -1,7 +1,5 @@
 """Explain why a meter's present slots are not measured."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A meter's factor, which scales the registers of every kind of source."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from typing import Annotated

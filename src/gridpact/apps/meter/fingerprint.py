@@ -1,7 +1,5 @@
 """The fingerprint of where a source reads, by which the store notices a change of the source."""
 
-from __future__ import annotations
-
 import json
 from hashlib import sha256
 

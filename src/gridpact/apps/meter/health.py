@@ -1,7 +1,5 @@
 """Current problems of a running meter program, for its log and for `gridpact meter status`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from datetime import datetime, tzinfo
 from typing import Literal

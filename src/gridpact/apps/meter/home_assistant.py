@@ -1,7 +1,5 @@
 """MQTT discovery and state messages that add a meter to Home Assistant without configuration."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from typing import Any

@@ -3,8 +3,6 @@
 Source: [WANG24], 3.1, which names "power finance" as a service of the meter. Ours: the method.
 """
 
-from __future__ import annotations
-
 from calendar import monthrange
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ Each number has a path: the segments of its topic or address, followed by its JS
 `tele/meter/SENSOR/SML/E_in`. A register is identified by a suffix of its path.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -235,7 +233,7 @@ def _parse_json(message: bytes) -> object:
         return None
     try:
         return json.loads(message, parse_float=Decimal, parse_int=Decimal)
-    except (ValueError, RecursionError, InvalidOperation):
+    except ValueError, RecursionError, InvalidOperation:
         return None
 
 

@@ -5,8 +5,6 @@ order is therefore stored before it is sent. If the response is lost, the member
 whether the order arrived, so no order is placed twice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple

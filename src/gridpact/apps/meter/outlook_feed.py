@@ -1,7 +1,5 @@
 """Fetch the home's schedule, limits and prices, and pass on its battery's state of charge."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

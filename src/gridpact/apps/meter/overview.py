@@ -1,7 +1,5 @@
 """Summary of a household's energy at one moment, for the terminal view and MQTT."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime, tzinfo
 from statistics import fmean

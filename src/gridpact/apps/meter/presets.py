@@ -1,7 +1,5 @@
 """The register names of common devices, and whether those names fix their meaning."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

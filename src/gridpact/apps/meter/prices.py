@@ -1,7 +1,5 @@
 """Energy prices per slot, from the market's public values or the household's settings."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 import msgspec

@@ -1,7 +1,5 @@
 """Publish a meter's state over MQTT for Home Assistant and other subscribers."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Decide whether the registers in a message are recorded, or the user has to name them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

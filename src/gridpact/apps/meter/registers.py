@@ -4,8 +4,6 @@ Registers are counted in thousandths of a Wh, so that no meter increment is lost
 module uses neither a clock nor storage.
 """
 
-from __future__ import annotations
-
 from math import ceil
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Read the registers' states from a meter's store, which any release may have written."""
 
-from __future__ import annotations
-
 import json
 import sqlite3
 

@@ -4,8 +4,6 @@ Reading, uploading and publishing are separate tasks that share only the databas
 server or broker never delays a reading.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager

@@ -1,11 +1,9 @@
 """Read `meter.toml`, and the `device.toml` that a community gives to a member."""
 
-from __future__ import annotations
-
 import re
 import stat
 from pathlib import Path
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import msgspec
@@ -24,7 +22,6 @@ from gridpact.core.files import read_text
 from gridpact.core.toml_text import parse_toml
 from gridpact.node.signer.keyfile import SigningKey
 
-StructType = TypeVar("StructType", bound=msgspec.Struct)
 _ERROR_LOCATION = re.compile(r" - at `\$\.?([^`]*)`")
 _UNKNOWN_FIELD = re.compile(r"unknown field `([^`]*)`")
 _EXPECTED_FORMATS = {
@@ -108,7 +105,7 @@ def read_meter(path: Path, *, signing: bool = False) -> Meter:
     problems = []
     try:
         zone = ZoneInfo(settings.time_zone)
-    except (KeyError, ValueError, OSError):  # the type depends on how the name is invalid
+    except KeyError, ValueError, OSError:  # the type depends on how the name is invalid
         zone = None
     if zone is None:
         text = f"{settings.time_zone!r} is not a time zone. Use a name such as Europe/Vienna."
@@ -158,7 +155,9 @@ def _read_toml(path: Path) -> dict[str, Any]:
         raise InputError([Problem(path.name, text)]) from error
 
 
-def _convert(table: dict[str, Any], struct_type: type[StructType], where: str) -> StructType:
+def _convert[StructType: msgspec.Struct](
+    table: dict[str, Any], struct_type: type[StructType], where: str
+) -> StructType:
     """Convert a TOML table to a struct; errors name the key as it is written in the file."""
     try:
         return msgspec.convert(table, struct_type)

@@ -4,8 +4,6 @@ A reading is marked as sent only after the market has responded. If the response
 reading is sent again and the market rejects it as a duplicate, so nothing is counted twice.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.apps.client.server import MAX_BATCH, Market, Server

@@ -1,7 +1,5 @@
 """Compute the energy of a slot from the register totals at its start and end."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Registers are cumulative, so no energy is lost between two writes: the next read
 file is written when a slot ends and otherwise once a minute, which limits wear on memory cards.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack

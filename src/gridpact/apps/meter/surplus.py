@@ -1,7 +1,5 @@
 """Detect a household's current surplus, with enough smoothing to switch a boiler."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from typing import NamedTuple

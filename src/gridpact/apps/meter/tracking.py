@@ -22,8 +22,6 @@ A load and a step back up send the same messages, so no rule tries to tell them 
 This module uses neither a clock nor storage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from math import gcd
 

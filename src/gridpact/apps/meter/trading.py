@@ -1,7 +1,5 @@
 """Run the member's agent on the meter computer, against a real market's HTTP API."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Hashable, Mapping, Sequence

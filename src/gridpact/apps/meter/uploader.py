@@ -1,7 +1,5 @@
 """Upload pending readings and fetch prices, retrying while the server is unreachable."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections import Counter

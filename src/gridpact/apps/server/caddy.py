@@ -1,7 +1,5 @@
 """The instances' sites in Caddy. The administrator's Caddyfile only gains a line to import them."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

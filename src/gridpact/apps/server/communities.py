@@ -1,7 +1,5 @@
 """Adding a community to this server, updating it and removing it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Founding on a server: the office's genesis file, and a partner's application and start."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from pathlib import Path

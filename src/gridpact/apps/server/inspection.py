@@ -1,7 +1,5 @@
 """The state of one folder for the server's list, read as the folder's user."""
 
-from __future__ import annotations
-
 import sqlite3
 import time
 from contextlib import closing, suppress

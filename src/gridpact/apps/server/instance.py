@@ -1,7 +1,5 @@
 """Names, paths and settings of one community or validator on this server."""
 
-from __future__ import annotations
-
 import os
 import re
 import socket

@@ -1,7 +1,5 @@
 """The list of a server's instances, with the state of their folders and services."""
 
-from __future__ import annotations
-
 import platform
 import sys
 from collections.abc import Iterator
@@ -66,7 +64,7 @@ def format_overview(rows: list[dict[str, Any]]) -> Iterator[str]:
         table.append(["-" if value in {None, ""} else str(value) for value in values])
     widths = [max(map(len, column)) for column in zip(*table, strict=True)]
     for cells in table:
-        yield "  ".join(map(str.ljust, cells, widths)).rstrip()
+        yield "  ".join(map(str.ljust, cells, widths, strict=True)).rstrip()
     for row in rows:
         yield from (f"! {row['name']}: {problem}" for problem in row["problems"])
         if row["health"] in {"stopped", "update-failed"}:

@@ -1,7 +1,5 @@
 """An instance's passphrase as an encrypted systemd credential."""
 
-from __future__ import annotations
-
 import os
 from base64 import b64decode
 

@@ -1,7 +1,5 @@
 """Control of an instance's systemd services."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import time

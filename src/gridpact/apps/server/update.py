@@ -6,9 +6,6 @@ write to the folder is the last step, which is one transaction.
 No file is ever put back, so a validator's record of its signatures cannot become older.
 """
 
-from __future__ import annotations
-
-import os
 import shutil
 import sqlite3
 from collections.abc import Iterator
@@ -152,6 +149,6 @@ def _keep_backup(backup: Path, target: Path, scratch: Path) -> None:
     for former in list(target.parent.glob("[!.]*")):
         former.rename(scratch / f"former-{former.name}")
     backup.rename(target)
-    for parent, _, _ in os.walk(target):
-        sync_folder(Path(parent))
+    for parent, _, _ in target.walk():
+        sync_folder(parent)
     sync_folder(target.parent)

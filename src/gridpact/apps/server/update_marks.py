@@ -1,7 +1,5 @@
 """The files beside a folder that record the result of its last update."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """An instance's system user, and the commands that run with its rights only."""
 
-from __future__ import annotations
-
 import json
 import os
 import pwd

@@ -1,7 +1,5 @@
 """The program that works on a folder for root, with the rights of the folder's user only."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from pathlib import Path

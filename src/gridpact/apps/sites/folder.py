@@ -1,7 +1,5 @@
 """Assembly of the web app from the sections for which the served folder has data."""
 
-from __future__ import annotations
-
 import time
 from functools import partial
 from pathlib import Path

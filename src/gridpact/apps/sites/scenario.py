@@ -1,7 +1,5 @@
 """The site of a scenario that trades while the server runs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Litestar application with the error handlers, headers and limits that all routes share."""
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Web benchmark: members of a community sign in and load their energy page concurrently."""
 
-from __future__ import annotations
-
 import re
 import sys
 import time

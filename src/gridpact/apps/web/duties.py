@@ -1,7 +1,5 @@
 """The duties of a market's node and the office's agents, run in the web server's process."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Sequence
 from contextlib import ExitStack, asynccontextmanager
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`/health` of a trading community: overdue work and conditions, for monitoring systems."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

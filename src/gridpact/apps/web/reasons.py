@@ -1,7 +1,5 @@
 """Errors, hints and warnings in the reader's language."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem, Translatable

@@ -1,7 +1,5 @@
 """The response to a form that was sent before."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from litestar import Response

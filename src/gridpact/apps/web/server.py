@@ -3,7 +3,8 @@
 The web framework takes seconds to import, so a `Place` can be checked without it.
 """
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since importing Litestar would slow the start.
+from __future__ import annotations  # noqa: TID251
 
 import errno
 import os

@@ -4,8 +4,6 @@ These changes are not actions: they need neither the key nor the folder's lock, 
 work on a locked server.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Execution of actions: each request is applied at most once, and its outcome is logged."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -40,14 +38,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-    from gridpact.community.actions.types import (
-        Action,
-        ActionOutcome,
-        Plan,
-        Preview,
-        Result,
-        Session,
-    )
+    from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
     from gridpact.community.findings import Finding
 
 _PARTLY_DONE = Message(
@@ -80,7 +71,9 @@ def find_outcome(folder: Path, request: Request) -> LoggedRequest | None:
     return latest
 
 
-def make_plan(action: Action[Preview, Result], session: Session, seen: str = "") -> Plan[Preview]:
+def make_plan[Preview, Result](
+    action: Action[Preview, Result], session: Session, seen: str = ""
+) -> Plan[Preview]:
     """Plan an action that is about to be applied.
 
     Args:
@@ -100,7 +93,7 @@ def make_plan(action: Action[Preview, Result], session: Session, seen: str = "")
     return plan
 
 
-def require_confirmed_digest(
+def require_confirmed_digest[Preview, Result](
     action: Action[Preview, Result], plan: Plan[Preview], seen: str
 ) -> None:
     """Raise InputError if a person has confirmed a plan with another digest."""
@@ -108,7 +101,7 @@ def require_confirmed_digest(
         raise build_stop("plan_outdated", [Problem("", action.outdated)])
 
 
-def require_no_warnings(plan: Plan[Preview], session: Session, where: str) -> None:
+def require_no_warnings[Preview](plan: Plan[Preview], session: Session, where: str) -> None:
     """Raise InputError if a plan has findings that are neither notes nor accepted."""
     warnings = (item.code for item in plan.findings if item.level != Level.NOTE)
     if codes := dict.fromkeys(code for code in warnings if code not in session.accepted):
@@ -116,7 +109,7 @@ def require_no_warnings(plan: Plan[Preview], session: Session, where: str) -> No
         raise build_stop("strict", [Problem(where, text)])
 
 
-def list_unanswered(plan: Plan[Preview], session: Session) -> list[Finding]:
+def list_unanswered[Preview](plan: Plan[Preview], session: Session) -> list[Finding]:
     """Return the plan's questions that the caller has not accepted."""
     return [finding for finding in plan.questions if finding.code not in session.accepted]
 
@@ -128,7 +121,7 @@ def build_unanswered_stop(questions: Iterable[Finding], remedy: str) -> InputErr
     return InputError([*problems, Problem("", text, "unanswered")])
 
 
-def require_released(
+def require_released[Preview, Result](
     action: Action[Preview, Result], folder: Path, findings: Iterable[Finding]
 ) -> None:
     """Raise InputError if a caller that cannot ask a person would hand out held-back files."""
@@ -141,7 +134,7 @@ def require_released(
         raise build_stop(UNCONFIRMED, [Problem("", held[0].message), Problem("", text)])
 
 
-def apply_plan(
+def apply_plan[Preview, Result](
     action: Action[Preview, Result], plan: Plan[Preview], session: Session, request: Request
 ) -> ActionOutcome[Result]:
     """Apply a plan that was made under the lock that the caller still holds."""
@@ -202,7 +195,7 @@ def apply_plan(
     return replace(outcome, findings=[*outcome.findings, *findings]) if findings else outcome
 
 
-def _keep_answers(plan: Plan[Preview], session: Session) -> AbstractContextManager[None]:
+def _keep_answers[Preview](plan: Plan[Preview], session: Session) -> AbstractContextManager[None]:
     """Return a context that stores the answers to the lasting questions among the accepted ones."""
     accepted = [item for item in plan.questions if item.code in session.accepted]
     if not accepted:
@@ -219,7 +212,7 @@ def _read_versions(session: Session) -> object:
     return read_version(office.folder), office.nonce
 
 
-def perform(
+def perform[Preview, Result](
     action: Action[Preview, Result], session: Session, request: Request, seen: str = ""
 ) -> ActionOutcome[Result]:
     """Plan an action and apply it; see `make_plan`."""

@@ -1,7 +1,5 @@
 """The creation of a community's folder, with its keys and its genesis file."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Answers to lasting questions that leave things as they are."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The origin of a change, as the history records it."""
 
-from __future__ import annotations
-
 import getpass
 from dataclasses import dataclass, field
 from secrets import token_hex
@@ -58,7 +56,7 @@ def get_system_user() -> str:
     """Return the name of the operating system's user, the author of commands and programs."""
     try:
         return getpass.getuser()
-    except (KeyError, OSError):  # A container's user may have no name.
+    except KeyError, OSError:  # A container's user may have no name.
         return "unknown"
 
 

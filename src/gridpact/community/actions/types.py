@@ -1,12 +1,10 @@
 """The two steps of an action: a plan that writes nothing, and its application."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, ClassVar, Generic, TypeVar
+from typing import TYPE_CHECKING, ClassVar
 
 import msgspec
 
@@ -20,14 +18,12 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
-Preview = TypeVar("Preview")
-Result = TypeVar("Result")
 Progress = Callable[[int, int], None]
 """A callback that takes the number of finished steps and their total."""
 
 
 @dataclass(frozen=True)
-class Plan(Generic[Preview]):
+class Plan[Preview]:
     """The changes that an action would make, and its findings."""
 
     preview: Preview
@@ -49,7 +45,7 @@ class Plan(Generic[Preview]):
 
 
 @dataclass(frozen=True)
-class ActionOutcome(Generic[Result]):
+class ActionOutcome[Result]:
     """The result of an applied plan."""
 
     result: Result
@@ -84,7 +80,7 @@ class Session:
         return self.unlock()
 
 
-class Action(ABC, Generic[Preview, Result]):
+class Action[Preview, Result](ABC):
     """A request for one change of a community."""
 
     name: ClassVar[str]
@@ -118,7 +114,7 @@ class Action(ABC, Generic[Preview, Result]):
         return []
 
 
-class DirectAction(Action[None, Result]):
+class DirectAction[Result](Action[None, Result]):
     """An action without a preview, which checks its request when it is applied."""
 
     needs_key: ClassVar[bool] = True

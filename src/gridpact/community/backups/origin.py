@@ -4,8 +4,6 @@ A folder records its own path, so a copy has the path of its original. A folder 
 renamed finds no community there, and takes the record over.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

@@ -4,8 +4,6 @@ People restore a backup by copying it, so gridpact cannot observe that moment. E
 therefore carries a mark, which the original folder never has.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date, datetime
 from typing import TYPE_CHECKING

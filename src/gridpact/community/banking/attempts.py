@@ -1,7 +1,5 @@
 """The outcome of each direct debit and payout that was sent to the bank."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
 from datetime import date

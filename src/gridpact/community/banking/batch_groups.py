@@ -4,8 +4,6 @@ A file has a batch for each due date and sequence type, such as one with FRST an
 Many banks show one row for the whole file, or for all its payments of one day.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The SEPA batches, or the parts of them, that a bank row may be the sum of."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from datetime import date

@@ -3,8 +3,6 @@
 Source: European Central Bank, "Long-term calendar for TARGET closing days", 14 December 2000.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 _DAY = timedelta(days=1)

@@ -3,8 +3,6 @@
 Only changes of the balance are compared, so the money from before the first statement is left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
 from itertools import accumulate

@@ -4,8 +4,6 @@ Rows of one file are never duplicates of each other, and an earlier row accounts
 row of a file. Two equal payments on one day therefore count twice.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Recognition of direct debits that a statement shows before their due date and without ids."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING

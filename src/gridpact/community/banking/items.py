@@ -3,8 +3,6 @@
 Payments and batches are plain data, which the caller stores.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import date

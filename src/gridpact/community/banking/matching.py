@@ -1,7 +1,5 @@
 """Matching of bank rows to open items by reference, IBAN and amount."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

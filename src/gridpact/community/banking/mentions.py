@@ -1,7 +1,5 @@
 """Recognition of references, members' IBANs and SEPA batch ids in the text of a bank row."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import replace

@@ -4,8 +4,6 @@ The reader of tables accepts almost any columns of dates and numbers, also those
 It therefore cannot tell what a file is.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Return reasons, and their consequences for further direct debits and payouts."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.translation import Message

@@ -4,8 +4,6 @@ This is the entry point for other programs. The office plans its orders in
 `community/payments/orders.py`; both apply `sepa_rules.py` and write with `sepa_xml.py`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """The countries of the SEPA area, by IBAN prefix. Territories use the prefix of their state."""
 
-from __future__ import annotations
-
 from stdnum import iban
 
 _EEA = frozenset({

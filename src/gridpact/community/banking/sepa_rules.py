@@ -1,7 +1,5 @@
 """Rules of the SEPA schemes: valid accounts and mandates, dates and amendments."""
 
-from __future__ import annotations
-
 import unicodedata
 from dataclasses import dataclass, replace
 from datetime import date, timedelta

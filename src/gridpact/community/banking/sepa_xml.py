@@ -1,7 +1,5 @@
 """ISO 20022 messages for direct debits (pain.008.001.08) and transfers (pain.001.001.09)."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, NamedTuple

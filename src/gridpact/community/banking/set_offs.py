@@ -5,8 +5,6 @@ then settles the debt that has been open longest. A set-off stays for as long as
 exist, so a payment that is undone or returned takes its set-off with it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Bank statement files: format detection, ZIP archives and size limits."""
 
-from __future__ import annotations
-
 import io
 import zipfile
 import zlib

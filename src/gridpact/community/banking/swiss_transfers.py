@@ -3,8 +3,6 @@
 Source: [SPS], sections 3.11, 3.12 and 4.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from stdnum import iban

@@ -1,7 +1,5 @@
 """The fees by which the office bills: in a consortium, those that the validators have agreed."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple, get_args
 

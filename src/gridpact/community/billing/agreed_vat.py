@@ -1,7 +1,5 @@
 """The community's VAT statuses in the form in which the validators agree on them."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

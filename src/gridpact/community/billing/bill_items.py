@@ -1,7 +1,5 @@
 """The mapping of a ledger's bill lines to a kind of invoice and an invoice item."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime
 from typing import TYPE_CHECKING
 

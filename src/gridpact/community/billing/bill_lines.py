@@ -6,8 +6,6 @@ It is *deferred* if its bill is closed before the period to which its day now be
 Lines on a bill whose name is no open period are treated like those of another length.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The note on the carbon of a member's consumption, and on the certificates retired for it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from decimal import Decimal
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The source of the grid's carbon intensity, as pages and documents name it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.model import CarbonStatement

@@ -1,7 +1,5 @@
 """The commit proof in a document's PDF, with which a member needs only the validators' keys."""
 
-from __future__ import annotations
-
 import time
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The billed energy that a document compares with a supplier's prices."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.invoicing import Vat

@@ -1,7 +1,5 @@
 """The note that names the price with which a document compares the community's."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.invoicing.wording import compile_wording, fill_wording

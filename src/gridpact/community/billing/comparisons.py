@@ -1,7 +1,5 @@
 """The prices at which the energy of bill lines is compared with a member's supplier."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The net amounts of billed lines by day, for a VAT that changes within the days of a line."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from functools import cache
 from itertools import chain, groupby

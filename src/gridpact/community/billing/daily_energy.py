@@ -1,7 +1,5 @@
 """A member's energy by day for a document's chart, and the notes on the quality of its readings."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

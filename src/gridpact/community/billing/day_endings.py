@@ -1,7 +1,5 @@
 """The time for corrections: which days a close ends, and which an erasure may end earlier."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

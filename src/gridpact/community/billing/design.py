@@ -4,8 +4,6 @@ A document stores its texts and the digest of its logo. Logos are never deleted,
 written again looks as it did when it was issued.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The parts that all documents share: the parties, the billed energy and the checks of a draft."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections import defaultdict
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """Build the lines and totals of invoices and credit notes, for real ones and for previews."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from calendar import monthrange
 from collections import defaultdict
@@ -432,7 +430,7 @@ class Billing:
         gain_nano = sign * (elsewhere_nano - sum(amounts_nano))
         if not rows or member.is_own:
             return Side(int(whole.sum()), int(part.sum()), gain_nano, None)
-        by_day = map(Day, days, part.tolist(), (whole - part).tolist())
+        by_day = map(Day, days, part.tolist(), (whole - part).tolist(), strict=True)
         missing = int(unread.sum())
         notes = [translator.render(note_estimates(missing, len(days)))] if missing else []
         document = self._writer.write(

@@ -4,8 +4,6 @@ A bill line names no metering point. It belongs to those of its member's points 
 and can be corrected if they all get the same holder and the same price.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple

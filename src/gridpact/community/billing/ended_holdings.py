@@ -1,7 +1,5 @@
 """Members' metering points on days that have ended: as settled, as billed and as they are now."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple

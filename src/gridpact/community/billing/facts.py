@@ -1,7 +1,5 @@
 """The facts by which each period is billed, and the documents that have billed it so far."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from contextlib import suppress
 from dataclasses import astuple, replace

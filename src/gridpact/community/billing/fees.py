@@ -1,7 +1,5 @@
 """A member's fees of a period, and their difference from those that were invoiced."""
 
-from __future__ import annotations
-
 from calendar import monthrange
 from collections import Counter
 from datetime import date

@@ -1,7 +1,5 @@
 """The office's emission factor of the grid, which has first days as prices do."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date
 from typing import TYPE_CHECKING

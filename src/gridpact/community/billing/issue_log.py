@@ -1,7 +1,5 @@
 """Queries on the numbered documents in the office's database, and the next numbers to issue."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.cache import cache_accounts, read_member_numbers

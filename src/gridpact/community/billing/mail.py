@@ -4,8 +4,6 @@ A message's documents are recorded before it is sent. If the server does not ans
 whether it accepted the message, so the documents are sent again only on request.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace

@@ -4,8 +4,6 @@ A line bills one stored row with the same content. The id only chooses among equ
 office that was restored from a backup gives new rows the ids of lost ones.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Notes on a trading community's documents: mean prices, side payments and replaced readings."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.invoicing.labels import SIDE_PAYMENT_ROW

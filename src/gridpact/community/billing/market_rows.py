@@ -1,7 +1,5 @@
 """The rows of a trading community's documents: one for each item, at its mean price."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import partial
 from itertools import groupby, product

@@ -1,7 +1,5 @@
 """The carbon of a member's consumption in a period, as pages and invoices state it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.model.certificates import DailyUse

@@ -4,8 +4,6 @@ A correction is the difference between the rows that a period's facts give and t
 documents. It therefore needs no record of its own, and returns if its document is cancelled.
 """
 
-from __future__ import annotations
-
 from functools import cache, partial
 from typing import TYPE_CHECKING
 

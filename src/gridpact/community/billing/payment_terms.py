@@ -1,7 +1,5 @@
 """How and when a member's documents are paid: netting, later payouts and business days."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The PDFs of a period, rendered into a staging folder before any number is issued."""
 
-from __future__ import annotations
-
 import operator
 import shutil
 from concurrent.futures import ThreadPoolExecutor
@@ -99,7 +97,7 @@ def stage_pdfs(
             staging.parent.rmdir()
 
 
-def _run_in_threads(jobs: Sequence[Job]) -> Generator[Sequence[Problem], None, None]:
+def _run_in_threads(jobs: Sequence[Job]) -> Generator[Sequence[Problem]]:
     """Yield the results of jobs in their order."""
     # The first job runs alone, because it imports the libraries and loads the fonts.
     yield from (job() for job in jobs[:1])

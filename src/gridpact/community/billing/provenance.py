@@ -3,8 +3,6 @@
 The office and the checkers count the same days: those of the bills' lines for the document.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The attachment which proves that a document names the persons whom the ledger has."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

@@ -3,8 +3,6 @@
 The file has no personal values: documents are given by their numbers, and findings by hashes.
 """
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Literal
 

@@ -1,7 +1,5 @@
 """A member's documents from one issuer, and the lines that they have billed."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The stored rows of a sharing community: one for each price, and for each corrected day."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date

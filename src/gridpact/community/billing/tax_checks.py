@@ -1,7 +1,5 @@
 """The tax profile's notes on drafts, and its findings that a person can confirm."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ The table has a row per member, per document or per item. The billing export of 
 last two on its sheets "Liste" and "Details"; the one with more known columns is read.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import ROUND_HALF_UP, Decimal
 from typing import TYPE_CHECKING, NamedTuple

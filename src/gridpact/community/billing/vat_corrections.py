@@ -4,8 +4,6 @@ A line whose days all have one VAT is corrected as a whole. If the VAT changes w
 the period's amounts are divided by day first, as a new document would bill them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple

@@ -6,8 +6,6 @@ clause, add a version. The texts are our own, and no lawyer has reviewed them.
 Source: [ELWG], §§ 68 to 71; [ENWG], §§ 42b and 42c.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem

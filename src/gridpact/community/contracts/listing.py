@@ -1,7 +1,5 @@
 """The organiser's list of offers and contracts, and its warnings about them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The rules for members of an organiser's market, whose shares and prices are in contracts."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The signed steps of a contract, and the e-mails that tell its parties about them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The comparison of a grid operator's allocation with the contracts."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING

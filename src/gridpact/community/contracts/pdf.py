@@ -1,7 +1,5 @@
 """A contract as a PDF with the proof of its signatures, or an open offer as a draft."""
 
-from __future__ import annotations
-
 import json
 from datetime import date
 from decimal import Decimal

@@ -4,8 +4,6 @@ It proves the transactions and not the seller's state entry, which would disclos
 contracts. Block records link them, so that the hash of the last one's block covers them all.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING, Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """Queries on the offers and contracts in an organiser's ledger."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

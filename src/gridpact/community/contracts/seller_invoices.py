@@ -1,7 +1,5 @@
 """Invoices that an organiser issues in sellers' names: one for each seller, buyer and month."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from functools import cache, cached_property, partial

@@ -1,7 +1,5 @@
 """Warnings for sellers and communities whose plants are large enough for a supplier's duties."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from decimal import Decimal
 from itertools import zip_longest

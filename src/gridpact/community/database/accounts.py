@@ -4,8 +4,6 @@ An entry belongs to a payment reference, and never changes. It is undone by a se
 the opposite amount. A member's entries add up to its balance in the journal.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple

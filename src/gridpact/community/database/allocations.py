@@ -4,8 +4,6 @@ They are chosen at the end of the transaction that changes an account, and never
 An allocation is taken back by a second one with negative cents.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The table of answers to the office's questions."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Tables of bank entries, of their bookings to members' accounts, and of confirmed refunds."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import astuple, dataclass, fields
 from datetime import date

@@ -1,7 +1,5 @@
 """Tables of the SEPA batches that were prepared for the bank."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, Literal

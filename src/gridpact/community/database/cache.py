@@ -1,13 +1,11 @@
 """Reuse of results that depend on nothing but the office's database."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable
 from copy import copy
 from functools import wraps
 from pathlib import Path
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.versions import (
@@ -24,15 +22,13 @@ class FolderOwner(Protocol):
     folder: Path
 
 
-Owner = TypeVar("Owner", bound=FolderOwner)
-Result = TypeVar("Result")
 _NO_ACCOUNTS = frozenset(
     ("office", "members", "metering_points", "mandates", "sellers", "supplier_prices")
 )
 """The tables that a change of members or a write to the ledger changes."""
 
 
-def cache_query(select: Callable[[sqlite3.Connection], Result]) -> Callable[[Path], Result]:
+def cache_query[Result](select: Callable[[sqlite3.Connection], Result]) -> Callable[[Path], Result]:
     """Return a function that runs a query on a folder, unless its tables have not changed.
 
     The query's result must be a list or dictionary of immutable values.
@@ -63,7 +59,9 @@ def read_member_numbers(db: sqlite3.Connection) -> dict[str, str]:
     return dict(db.execute("SELECT id, number FROM members").fetchall())
 
 
-def cache_accounts(read: Callable[[Owner], Result]) -> Callable[[Owner], Result]:
+def cache_accounts[Owner: FolderOwner, Result](
+    read: Callable[[Owner], Result],
+) -> Callable[[Owner], Result]:
     """Keep the last result of a function that reads nothing of the members but their numbers.
 
     The result must be a list or dictionary of immutable values.

@@ -1,7 +1,5 @@
 """Amounts that invoices have taken over from other references, and how much of them is unpaid."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 

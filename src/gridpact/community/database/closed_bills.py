@@ -1,7 +1,5 @@
 """The closed bills by period. A period is decoded when it is first used."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, MutableMapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ A folder of an earlier format is migrated in memory. Readers use that copy, so c
 never changes it. The first writer stores the copy.
 """
 
-from __future__ import annotations
-
 import os
 import sqlite3
 from contextlib import closing, contextmanager

@@ -5,8 +5,6 @@ On one computer, a database that lacks a member or a document is rejected as an 
 Among validators the ledger outlives the office and others write to it, so the office opens anyway.
 """
 
-from __future__ import annotations
-
 import shlex
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Table of the reasons that members read beside a correction."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from operator import itemgetter
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Tables of the office's decisions on ledger entries that its records lacked."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.cache import cache_query

@@ -1,7 +1,5 @@
 """The unused columns of imported member tables on which money may depend."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

@@ -4,8 +4,6 @@ The ledger drops a day's readings when it ends, and keeps only each member's pre
 gets a record here just before a change would hide how its ended days were settled.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Temporary views take the names of the tables, so every query and every sum leaves them out.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -34,8 +32,7 @@ class Hidden(NamedTuple):
     files: tuple[str, ...]
 
 
-# Before Python 3.12, only the concrete class of paths can have subclasses.
-class _FilteredFolder(type(Path())):  # type: ignore[misc]
+class _FilteredFolder(Path):
     """A folder with a filter. All readers take the folder, so the filter reaches each of them."""
 
     hidden: Hidden | None = None

@@ -1,7 +1,5 @@
 """Table of the salts under which validators have the members' names, IBANs and VAT statuses."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from nacl.utils import random

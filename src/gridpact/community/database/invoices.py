@@ -1,7 +1,5 @@
 """Tables of issued invoices and credit notes, and of the references under which they are paid."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ A row debits one account and credits another by the same amount, so the books al
 are never changed: a mistake is corrected by a row in the opposite direction.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple

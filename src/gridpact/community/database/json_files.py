@@ -1,7 +1,5 @@
 """Import of the JSON files in which community folders of format 1 kept the office's records."""
 
-from __future__ import annotations
-
 import shlex
 from collections import defaultdict
 from dataclasses import replace

@@ -4,8 +4,6 @@ The ledger closes a member's bill name only once. If an entry that the office ha
 name, the office's own bill goes on the ledger under a substitute that is derived from it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from functools import cached_property

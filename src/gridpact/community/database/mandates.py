@@ -1,7 +1,5 @@
 """Table of the members' direct debit mandates, with their earlier versions."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

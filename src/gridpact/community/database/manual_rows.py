@@ -1,7 +1,5 @@
 """Rows that the office adds to members' documents by hand."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, Literal, NamedTuple
 

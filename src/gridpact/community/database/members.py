@@ -1,7 +1,5 @@
 """Tables of members and their metering points."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from dataclasses import fields

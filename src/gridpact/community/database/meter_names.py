@@ -1,7 +1,5 @@
 """Table of the names that members give their metering points."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.cache import cache_query

@@ -1,7 +1,5 @@
 """The amounts on members' accounts without a document: opening balances, payments on account."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

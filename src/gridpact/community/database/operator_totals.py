@@ -1,7 +1,5 @@
 """Table of the grid operator's totals and register readings."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 

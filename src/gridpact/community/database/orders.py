@@ -1,7 +1,5 @@
 """The stored state of each direct debit and payout, with the bank entries that have changed it."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from enum import StrEnum

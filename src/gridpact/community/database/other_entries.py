@@ -1,7 +1,5 @@
 """Tables of cash entries, and of the categories of all income and costs without an invoice."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 

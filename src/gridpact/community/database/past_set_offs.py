@@ -4,8 +4,6 @@ Releases up to 0.3.2 derived the set-offs at a year's end for the producers' ann
 A set-off that has ended since, as when the member paid after all, must stay in its year.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ Documents are corrected towards these facts, so a later edit of the settings lea
 Prices need no such record, because the ledger has them for each day.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The secret with which a community hides its metering point numbers from other validators."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import TYPE_CHECKING
 

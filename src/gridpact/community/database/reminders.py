@@ -1,7 +1,5 @@
 """Tables of payment reminders."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from datetime import date

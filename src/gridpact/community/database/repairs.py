@@ -4,8 +4,6 @@ That format identified members by name and numbered them by their row. It could 
 id or one number, and it changed the numbers whenever the table was sorted.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from itertools import count

@@ -1,7 +1,5 @@
 """The table of members' earlier values, by which an older member table is recognised."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -4,8 +4,6 @@ It is a database of its own, because most changes span the ledger, `office.sqlit
 and so have no single transaction that a row could join. See `docs/adr/office.md`.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing, contextmanager
 from datetime import datetime

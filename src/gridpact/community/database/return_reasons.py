@@ -1,7 +1,5 @@
 """Table of the return reasons that a person has entered because the statement gave none."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

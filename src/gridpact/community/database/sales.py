@@ -6,8 +6,6 @@ for all of its invoices. A returned debit or a refund thus reduces the seller's 
 report the payments of direct invoices themselves.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """The amounts on members' accounts that can be set off, and the set-offs that follow from them."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections import Counter

@@ -4,8 +4,6 @@ A subscription is a debt, and a repayment is a credit with a reference of its ow
 paid before the books began is a subscription together with its payment, so nothing is open.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, Literal, NamedTuple

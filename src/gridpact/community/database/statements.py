@@ -1,7 +1,5 @@
 """Tables of the balances that bank statements state, and of the account of each bank entry."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Table of the prices that members pay to, and get from, their own suppliers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date, datetime
 from typing import TYPE_CHECKING, NamedTuple

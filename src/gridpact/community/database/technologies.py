@@ -1,7 +1,5 @@
 """Table of the renewable technologies that the office has stated for members' plants."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.cache import cache_query

@@ -1,7 +1,5 @@
 """Tables of the accepted timeline of prices, fees and VAT statuses, and of the billed tariffs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import date
 from typing import TYPE_CHECKING

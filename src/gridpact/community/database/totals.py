@@ -1,7 +1,5 @@
 """Queries on the totals of documents, which decode only those with a one-off fee."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING

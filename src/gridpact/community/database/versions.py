@@ -1,7 +1,5 @@
 """Versions of the office's database, and the tables that this program's commits have changed."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections import deque
 from pathlib import Path

@@ -4,8 +4,6 @@ Every change of a member's account posts the difference between the right VAT an
 far. The journal has no rates, so a table stores the same postings with their documents and rates.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """The lock on finished years, which keeps the journal from taking entries for them."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.cache import cache_query

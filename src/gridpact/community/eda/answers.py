@@ -1,7 +1,5 @@
 """Incoming messages: CMNotification, CPNotification, CMRevoke, ECMPList and EDASendError."""
 
-from __future__ import annotations
-
 import re
 from datetime import date, datetime
 from functools import partial
@@ -22,8 +20,8 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Holding
     from gridpact.community.settings import Eda
 
-    Holders = Mapping[str, Sequence[tuple[str, Holding]]]
-    """The members' ids with their terms, by metering point."""
+type Holders = Mapping[str, Sequence[tuple[str, Holding]]]
+"""The members' ids with their terms, by metering point."""
 
 SIGNATURE = re.compile(
     rb"<(\w+:)?(CMNotification|CPNotification|CMRevoke|ECMPList|EDASendError)[\s>]"

@@ -1,7 +1,5 @@
 """The log of EDA messages by metering point, and the state that follows from it."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from typing import TYPE_CHECKING
 

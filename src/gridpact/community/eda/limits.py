@@ -1,7 +1,5 @@
 """EDA's limits on requests: their days, their hours, and the number of messages a day."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

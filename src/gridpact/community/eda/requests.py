@@ -1,7 +1,5 @@
 """Outgoing messages: CMRequest 01.30, CPRequest 01.12, CMRevoke 01.10, ECMPList 01.20."""
 
-from __future__ import annotations
-
 import zlib
 from base64 import b32encode
 from datetime import date, datetime, time, timedelta

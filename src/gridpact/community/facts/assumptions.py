@@ -1,7 +1,5 @@
 """The settings behind an invoice's saving and carbon, which decide no amount to pay."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING
 

@@ -4,12 +4,10 @@ A fact is a kind with a key: `vat:m3` is the VAT status of the member `m3`, and 
 Other packages pass such names on, and leave every decision about a fact to its kind.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, field
 from datetime import date
-from typing import TYPE_CHECKING, ClassVar, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from gridpact.community.billing.series import Series
 from gridpact.community.database.answers import encode_by_day
@@ -34,17 +32,14 @@ if TYPE_CHECKING:
     from gridpact.core.text.translation import Parameter
 
 
-V = TypeVar("V")
-
-
-class Sides(NamedTuple, Generic[V]):
+class Sides[V](NamedTuple):
     """The two values of a fact on one day."""
 
     billed: V
     present: V
 
 
-class Comparison(NamedTuple, Generic[V]):
+class Comparison[V](NamedTuple):
     """A fact's values on the days of a period."""
 
     key: str
@@ -55,7 +50,7 @@ class Comparison(NamedTuple, Generic[V]):
 
 
 @dataclass(frozen=True)
-class Difference(Generic[V]):
+class Difference[V]:
     """A fact whose present value is not the billed one on some days of a period."""
 
     kind: FactKind[V]
@@ -110,7 +105,7 @@ class Scope(NamedTuple):
     """The settled days that are billed at the community's own prices."""
 
 
-class FactKind(ABC, Generic[V]):
+class FactKind[V](ABC):
     """A kind of billed fact, whose value on one day has the type `V`."""
 
     name: ClassVar[str]

@@ -1,7 +1,5 @@
 """Values of facts in the words and units that people use. Nothing stores or compares these."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The differences between the timeline and what was billed, and the answers to them."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, Any
 

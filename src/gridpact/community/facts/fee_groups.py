@@ -1,7 +1,5 @@
 """Members' fee groups, which are recorded when a period is closed."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The monthly fee and the fees of `[fees]`, which are recorded when a period is closed."""
 
-from __future__ import annotations
-
 from datetime import date
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Members' metering points, each with its own price or the name of its tariff."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

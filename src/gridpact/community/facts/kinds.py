@@ -1,7 +1,5 @@
 """The list of all kinds of billed fact."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from gridpact.community.facts.assumptions import CARBON, COMPARISON_PRICES

@@ -1,7 +1,5 @@
 """The common prices of shared energy and of grid energy, which the ledger has for each day."""
 
-from __future__ import annotations
-
 from datetime import date, datetime, time
 from typing import TYPE_CHECKING
 

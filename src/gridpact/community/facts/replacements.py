@@ -4,8 +4,6 @@ It adopts a setting that was edited after the cancellation. An earlier edit was 
 periods, since the period's documents were valid then.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, Any
 

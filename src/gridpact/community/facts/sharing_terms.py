@@ -4,8 +4,6 @@ They decide how energy is divided. Open days follow a change at once, and an end
 readings left to divide. So they need a first day, but leave no difference to bill.
 """
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING, ClassVar
 

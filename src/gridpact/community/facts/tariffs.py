@@ -1,7 +1,5 @@
 """The prices of the tariffs that the member table names."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

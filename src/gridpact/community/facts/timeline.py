@@ -1,7 +1,5 @@
 """The entries of all kinds of fact, compared with the accepted timeline."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The VAT on the sales of the community and of each member, which follows from their statuses."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The terms of a community's carbon allowances, as people write and read them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The policy that a move onto validators takes from the settings, and shows to the partners."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from msgspec import to_builtins

@@ -1,7 +1,5 @@
 """A community's request to its parent chain: the file, and the text that voters read."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

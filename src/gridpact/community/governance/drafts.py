@@ -1,7 +1,5 @@
 """Proposals as people write them, such as `network_fee=4` or `stadtwerk=operator`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta, tzinfo

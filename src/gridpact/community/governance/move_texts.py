@@ -1,7 +1,5 @@
 """The description of a proposal to move, for the validators that vote on it."""
 
-from __future__ import annotations
-
 from datetime import date
 from enum import Enum
 from typing import TYPE_CHECKING
@@ -31,7 +29,7 @@ def read_proposed_market(changes: MoveChanges) -> Market | None:
         market = decode(genesis4.Market, changes.market)
         is_function = market.mechanism.name.startswith(FUNCTION_PREFIX)  # only for simulations
         return None if is_function else genesis4.read_market(market)
-    except (CodecError, InputError, KeyError):
+    except CodecError, InputError, KeyError:
         return None
 
 

@@ -1,7 +1,5 @@
 """The notices that wait for a partner's acknowledgement, in words."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from typing import TYPE_CHECKING

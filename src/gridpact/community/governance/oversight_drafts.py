@@ -1,7 +1,5 @@
 """The options of a proposal on the witness or the VAT status, as people write them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

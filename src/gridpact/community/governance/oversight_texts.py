@@ -1,7 +1,5 @@
 """Readable texts for the witness, the agreed VAT status and their changes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The days that wait for a release, in words and in few lines, as any validator reads them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from datetime import date
@@ -11,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 
 from gridpact.community.office import MARKET
-from gridpact.core.codec import WireType, decode, sha256
+from gridpact.core.codec import Wire, decode, sha256
 from gridpact.core.text.translation import DayRange, Message
 from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.kernel.key_parts import parse_namespace
@@ -179,7 +177,7 @@ class _BulkReader:
         self._view, self.keys = view, view.keys
         self._rows = {name: view.store.private_rows(name) for name in ("energy", "marks", CHECK)}
 
-    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+    def get[WireType: Wire](self, key: str, wire_type: type[WireType]) -> WireType | None:
         if (rows := self._rows.get(parse_namespace(key))) is None:
             return self._view.get(key, wire_type)
         # Each is read once, and the view's cache of decoded readings would fill the memory.

@@ -1,7 +1,5 @@
 """The options of a proposal on the office's policy, as people write them."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """Readable texts for the office's policy and its changes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """Checks of the configured prices against those that the validators have agreed."""
 
-from __future__ import annotations
-
 import shlex
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The table of a proposal on prices, from the office's settings."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.timeline import read_timeline

@@ -1,7 +1,5 @@
 """Readable texts for the agreed prices of shared days, and for their changes."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The effect that removing a validator has on the members' election."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.translation import Message, join_messages

@@ -1,7 +1,5 @@
 """Warnings about the validators that an open proposal of new rules would stop."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The seat of a folder's validator, and the proposals that wait for its vote."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals

@@ -1,7 +1,5 @@
 """Readable summaries of proposals, with their changes, votes and state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import date, datetime, tzinfo

@@ -1,7 +1,5 @@
 """Export of invoices and credit notes as Factur-X XML (EN 16931), for accounting software."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Any
 

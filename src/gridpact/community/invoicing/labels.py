@@ -3,8 +3,6 @@
 Each variant is a whole message, because other languages inflect the words around a noun.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import TYPE_CHECKING, Literal
 

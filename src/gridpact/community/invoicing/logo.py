@@ -3,8 +3,6 @@
 Converting once means that issuing never reads an SVG, a colour profile or a photo's metadata.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from base64 import b64decode
@@ -123,7 +121,7 @@ def _check_svg(data: bytes) -> None:
     parser.EntityDeclHandler = lambda name, *_: _reject_content(f"<!ENTITY {name}>")
     try:
         parser.Parse(data, True)
-    except (expat.ExpatError, ValueError, LookupError):  # also bad Base64 or an unknown encoding
+    except expat.ExpatError, ValueError, LookupError:  # also bad Base64 or an unknown encoding
         _reject(_UNREADABLE)
     if match := _EXTERNAL_STYLE.search("".join(styles)):
         _reject_content(match.string[match.start() :][:40])

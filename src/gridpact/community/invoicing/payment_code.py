@@ -4,8 +4,6 @@ Segno encodes it. The mask is chosen here, on arrays, because Segno's loops over
 take longer than the rest of the code. Both choose the same one.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from contextlib import suppress

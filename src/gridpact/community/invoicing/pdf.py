@@ -1,7 +1,5 @@
 """Rendering of invoices and credit notes as PDF, with embedded XML for accounting software."""
 
-from __future__ import annotations
-
 import json
 import mimetypes
 import re

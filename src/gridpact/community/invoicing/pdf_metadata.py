@@ -4,8 +4,6 @@ Typst embeds the XML, but cannot write this metadata. It is appended as an incre
 (ISO 32000-1, 7.5.6), because parsing and rewriting all objects costs more than typesetting them.
 """
 
-from __future__ import annotations
-
 import io
 from functools import cache
 from typing import TYPE_CHECKING, cast

@@ -1,7 +1,5 @@
 """The test whether a document can hold a text, in its XML and in its PDF."""
 
-from __future__ import annotations
-
 import json
 import re
 import unicodedata

@@ -1,7 +1,5 @@
 """The payment part of the Swiss QR-bill, with structured addresses. The library qrbill draws it."""
 
-from __future__ import annotations
-
 import io
 import re
 import unicodedata

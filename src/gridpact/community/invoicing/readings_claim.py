@@ -1,7 +1,5 @@
 """A document's statement on who confirmed its readings, as a sentence and as a note in its XML."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

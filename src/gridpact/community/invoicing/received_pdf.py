@@ -1,7 +1,5 @@
 """The data that is embedded in the PDF of a document, read back from an untrusted file."""
 
-from __future__ import annotations
-
 import io
 import re
 from dataclasses import dataclass

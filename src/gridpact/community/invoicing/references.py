@@ -4,8 +4,6 @@ A community numbers its documents `2026-0017`. A member who sells by contract ha
 own, `2026-m4-0017`. The check digits of a reference expose a mistyped or foreign number.
 """
 
-from __future__ import annotations
-
 import re
 
 from stdnum.ch import esr

@@ -4,8 +4,6 @@ A document stores a line for each corrected day, because the books and later cor
 the day. Its PDF, its XML and its page show their sums, which have the same total for each VAT rate.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """The texts of a document's rows, correction and totals, and of the member's balance."""
 
-from __future__ import annotations
-
 import re
 from calendar import monthrange
 from dataclasses import replace

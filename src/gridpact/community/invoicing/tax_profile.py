@@ -1,7 +1,5 @@
 """Tax profiles: a country's VAT rules, invoice requirements and currency, read from TOML."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 from functools import cache

@@ -1,7 +1,5 @@
 """The rules of a tax profile: VAT by seller and buyer, invoice details, and local rules."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, Annotated, Literal
 

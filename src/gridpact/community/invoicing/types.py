@@ -5,8 +5,6 @@ note, which the community writes as the buyer. So it is always the buyer who owe
 Amounts are in cents: hundredths of the document's currency.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import date

@@ -1,7 +1,5 @@
 """Check that a document can be printed, paid and booked."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 

@@ -1,6 +1,7 @@
 """Look up VAT in the tax profiles that come with gridpact."""
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since importing `Vat` would form a cycle.
+from __future__ import annotations  # noqa: TID251
 
 from datetime import date
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Recognition of a message in the finished text of a document."""
 
-from __future__ import annotations
-
 import re
 from copy import copy
 from functools import cache

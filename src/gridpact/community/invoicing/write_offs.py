@@ -5,8 +5,6 @@ and it may have brought earlier amounts forward. So the loss is divided among *s
 which is a document's own rows together with all corrections of them.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The state of a community's ledger, which a program keeps between reads and writes."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ These are the members' entries of unsettled slots, the slots and daily statement
 and the bills of archived periods. They are most of a market's entries, and few steps need them.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Individual prices that an office wants on settled days, and the partners' approval of them."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,12 +1,10 @@
 """The state of a community's ledger after one block, with typed and indexed reads."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import date
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from gridpact.community.ledger.disk import MEMBER_DAYS, DiskEntries
 from gridpact.core.model import Bill, CreditNote
@@ -30,12 +28,11 @@ from gridpact.ledger.kernel.state import owner_of
 from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
-    from gridpact.core.codec import WireType
+    from gridpact.core.codec import Wire
     from gridpact.ledger.rules.genesis import Genesis
 
 Block = tuple[int, bytes | None]
 """Height and record of a ledger's last block."""
-Result = TypeVar("Result")
 _DAILY = MEMBER_DAYS | {"day", "day-prices"}
 """Namespaces whose keys end with a day. They hold most of the state, and are indexed by day."""
 
@@ -167,7 +164,9 @@ class LedgerState(Mapping[str, Entry]):
         for group in self._groups.get(namespace, {}).values():
             yield from group.items()
 
-    def select(self, namespace: str, wire_type: type[WireType]) -> dict[str, WireType]:
+    def select[WireType: Wire](
+        self, namespace: str, wire_type: type[WireType]
+    ) -> dict[str, WireType]:
         """Return the values of a namespace by key, sorted by key."""
         return _select_values(self.list_entries(namespace), wire_type)
 
@@ -240,7 +239,7 @@ class LedgerState(Mapping[str, Entry]):
         live = (parse_last_part(key) for key, _ in self.list_loaded("issued"))
         return frozenset((*live, *self._disk.archive.issued))
 
-    def summarize_day(
+    def summarize_day[Result](
         self, namespace: str, day: date, summarize: Callable[[Mapping[str, Any]], Result]
     ) -> Result:
         """Apply a function to a day's values by member id, once for each version of them."""
@@ -266,14 +265,16 @@ class LedgerState(Mapping[str, Entry]):
         day = parse_last_part(name) if namespace in _DAILY else ""
         return self._derive(namespace, day, "indexes", _index_keys).get(name, [])
 
-    def _index_bills(self, namespace: str, wire_type: type[WireType]) -> dict[BillKey, WireType]:
+    def _index_bills[WireType: Wire](
+        self, namespace: str, wire_type: type[WireType]
+    ) -> dict[BillKey, WireType]:
         def index(group: _Group) -> dict[BillKey, WireType]:
             values = _select_values(group.items(), wire_type)
             return {parse_bill_key(key): value for key, value in values.items()}
 
         return self._derive(namespace, "", "bills", index)
 
-    def _index_with_archive(
+    def _index_with_archive[WireType: Wire](
         self, namespace: str, wire_type: type[WireType]
     ) -> dict[BillKey, WireType]:
         if not (archived := self._disk.archive.period_entries):
@@ -281,7 +282,7 @@ class LedgerState(Mapping[str, Entry]):
         values = _select_values((*archived.items(), *self.list_loaded(namespace)), wire_type)
         return {parse_bill_key(key): values[key] for key in values if key not in self._deleted}
 
-    def _derive(
+    def _derive[Result](
         self, namespace: str, day: str, name: object, compute: Callable[[_Group], Result]
     ) -> Result:
         group = self._groups.get(namespace, {}).get(day) or _Group({})
@@ -305,7 +306,7 @@ def _list_versions(group: _Group) -> dict[str, int]:
     }
 
 
-def _select_values(
+def _select_values[WireType: Wire](
     entries: Iterable[tuple[str, Entry]], wire_type: type[WireType]
 ) -> dict[str, WireType]:
     values = ((key, entry.value) for key, entry in sorted(entries, key=lambda item: item[0]))
@@ -332,6 +333,6 @@ class IndexedView(EntriesView):
         """Return the keys that start with a prefix, sorted."""
         return sorted(key for key, _ in self._state.scan(prefix))
 
-    def scan(self, prefix: str, wire_type: type[WireType]) -> dict[str, WireType]:
+    def scan[WireType: Wire](self, prefix: str, wire_type: type[WireType]) -> dict[str, WireType]:
         """Return the values whose keys start with a prefix, sorted by key."""
         return _select_values(self._state.scan(prefix), wire_type)

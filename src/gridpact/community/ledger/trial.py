@@ -1,7 +1,5 @@
 """A state on which the office tries transactions with the ledger's own rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The rules that a witness adds to the office's writes: its key, and the days that must wait."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from nacl.exceptions import CryptoError

@@ -1,7 +1,5 @@
 """Recognition of e-mail providers that do not accept an account's password. Source: [MAILLOGIN]."""
 
-from __future__ import annotations
-
 import re
 
 from gridpact.core.text.translation import Message

@@ -1,7 +1,5 @@
 """The passwords of the community's e-mail accounts, stored encrypted for the office's key."""
 
-from __future__ import annotations
-
 import base64
 from contextlib import suppress
 from pathlib import Path

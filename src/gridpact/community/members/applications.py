@@ -3,8 +3,6 @@
 It is a database of its own, because visitors write to it without the office's lock or key.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from datetime import datetime

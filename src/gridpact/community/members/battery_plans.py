@@ -1,7 +1,5 @@
 """The batteries that members have chosen to plan."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.community.members.preferences import read_preferences

@@ -4,8 +4,6 @@ The web server writes it, and the agents read it, which may run in another proce
 ledger, where a value every minute would outgrow the bids that already contain the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Parsers for the cells of a member table. Each returns None for text that it cannot read."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, date, datetime, timedelta
 from functools import cache, lru_cache

@@ -1,7 +1,5 @@
 """Store of the changes that members request, which later serve as the proof of a mandate."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from pathlib import Path
 from typing import Literal

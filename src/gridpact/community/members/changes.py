@@ -1,7 +1,5 @@
 """Descriptions of the changes in a member table, and warnings for the treasurer."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING

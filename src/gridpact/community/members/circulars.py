@@ -3,8 +3,6 @@
 It has members' ids, but no names or addresses, which are read when a letter is sent or printed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """The meanings that a person gives to a member table's columns, and the questions about them."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Find the columns of a member table by their names, in German or English."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Literal, NamedTuple
 

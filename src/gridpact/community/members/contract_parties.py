@@ -1,7 +1,5 @@
 """The contracts of an organiser's market, and the metering points and days that they cover."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Access to the members' personal data and sealed keys, which are not on the ledger."""
 
-from __future__ import annotations
-
 import base64
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Transactions that bring the ledger's members and terms in line with the office's database."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """A member's fee groups as the text of a cell, such as `Full; Reduced from 2027-01-01`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.members.vat_statuses import split_statuses

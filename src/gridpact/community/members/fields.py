@@ -3,8 +3,6 @@
 Fields have the keys of `COLUMNS`. Those of a metering point end with its index, as in `from-0`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import date
 from decimal import Decimal

@@ -4,8 +4,6 @@ A member has two identifiers: the pseudonym on the ledger, such as `m1`, and the
 invoices. Neither is ever given to another member. A match that is not certain is rejected.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from datetime import date

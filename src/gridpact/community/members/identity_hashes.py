@@ -1,7 +1,5 @@
 """Recording of the members' names, IBANs and VAT statuses on validators, as salted hashes."""
 
-from __future__ import annotations
-
 import hmac
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The details that a member's documents will need, checked when the member is entered."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ The database says what each key should be, and is written before the ledger, so 
 the ledger names is lost. Whatever the ledger lacks after an interruption is written next time.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, cast
 

@@ -1,7 +1,5 @@
 """Mandate references, of which each mandate needs its own."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Days between two memberships of one metering point, which a mistyped day often leaves."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import timedelta
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Checks of changed names and bank accounts, which decide who pays and who is paid."""
 
-from __future__ import annotations
-
 import re
 from difflib import get_close_matches
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The words with which member tables say how a member pays."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

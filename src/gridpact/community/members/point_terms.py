@@ -4,8 +4,6 @@ A row's first day says when the member joined, and not when its terms began. So 
 only if a new row begins for it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from datetime import date, timedelta

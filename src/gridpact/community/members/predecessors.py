@@ -1,7 +1,5 @@
 """Export of a member's data in the frozen ledgers of a community that has moved."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.office import LEDGER

@@ -1,7 +1,5 @@
 """The choices that members make themselves, and which need no approval by the office."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from pathlib import Path
 

@@ -5,8 +5,6 @@ database. The member table supplies the names again, and the metering points on 
 which id belongs to whom.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import count
 from typing import TYPE_CHECKING

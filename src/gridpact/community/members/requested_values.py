@@ -1,7 +1,5 @@
 """The fields that each kind of change request covers, and the values that approval gives them."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from gridpact.community.member_types import Member

@@ -4,8 +4,6 @@ A table has no date. It is doubted if it brings back a value that a change has r
 loses a first day, a last day or a metering point.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

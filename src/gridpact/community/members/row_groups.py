@@ -1,7 +1,5 @@
 """Grouping of a member table's rows by member: by member number, and else by name."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

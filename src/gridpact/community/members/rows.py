@@ -1,11 +1,9 @@
 """Rows of a member table and the metering points that they describe."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from gridpact.community.member_types import Holding, State, drop_zero_decimals, key_of
 from gridpact.community.members import cells
@@ -43,8 +41,6 @@ _NUMBERS = ("id", "postcode", "number", "mandate", "tax_number")
 _POINT_DIGITS_MIN = 11
 """The length of a German market location's id."""
 
-Value = TypeVar("Value")
-
 
 @dataclass(frozen=True, slots=True)
 class Row:
@@ -64,7 +60,7 @@ class Row:
         """Return a cell, or "" if the table has no such column."""
         return self.cells.get(key, "")
 
-    def read(
+    def read[Value](
         self, key: str, parse: Callable[[str], Value | None], default: Value, rule: str | Message
     ) -> Value:
         """Parse a cell. An empty one gives the default; an invalid one is also reported."""

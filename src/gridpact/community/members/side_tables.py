@@ -1,7 +1,5 @@
 """Tables in databases beside `office.sqlite`, for what members and applicants enter themselves."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

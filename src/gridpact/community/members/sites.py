@@ -1,7 +1,5 @@
 """The member table's columns for a market: each member's plant, its bus and its kind."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, NamedTuple
 

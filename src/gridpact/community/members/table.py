@@ -4,8 +4,6 @@ The table is a German or English spreadsheet, or an export of eegfaktura. All pr
 and raised together, each with its row.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import pairwise
 from typing import TYPE_CHECKING, Literal, NamedTuple

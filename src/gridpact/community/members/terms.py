@@ -1,7 +1,5 @@
 """Convert a member's table rows into the participation days, shares and prices on the ledger."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from dataclasses import replace

@@ -6,8 +6,6 @@ Each module of `facts` lists its entries. Those of prices and tariffs are built 
 proposals and members' terms depend on them.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """A member's VAT statuses as the text of a cell, such as `private, standard from 2027-01-01`."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from typing import TYPE_CHECKING

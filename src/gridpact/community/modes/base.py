@@ -3,8 +3,6 @@
 Everything else is the same for all of them: fees, VAT, corrections, accounts, reminders and books.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import date

@@ -1,7 +1,5 @@
 """An organiser's market, in which members sell to each other by contract."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import date
 from types import MappingProxyType

@@ -1,7 +1,5 @@
 """The mode that belongs to a community's market."""
 
-from __future__ import annotations
-
 from gridpact.community.modes.base import Mode
 from gridpact.community.modes.contracts import Contracts
 from gridpact.community.modes.sharing import Sharing

@@ -1,7 +1,5 @@
 """The state of a community's market and node, and the work that is overdue."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from datetime import datetime

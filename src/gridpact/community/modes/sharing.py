@@ -1,7 +1,5 @@
 """A community that divides its energy by a key, at the prices of its settings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import date, timedelta
 

@@ -1,7 +1,5 @@
 """A community whose members trade in a market, which a node runs slot by slot."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from datetime import date
 

@@ -1,7 +1,5 @@
 """The part that members' accounts have in new documents, so that each announces its payment."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import replace
 from datetime import date

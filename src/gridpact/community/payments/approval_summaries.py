@@ -1,7 +1,5 @@
 """Requests for approval and manual bookings, as any validator reads them from its ledger."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, tzinfo
 from typing import TYPE_CHECKING, Literal

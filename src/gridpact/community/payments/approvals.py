@@ -1,7 +1,5 @@
 """The office's side of the limit: finding the bookings above it, and asking for their approval."""
 
-from __future__ import annotations
-
 import shlex
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Checks and messages for payments that concern a written-off debt."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.bank import (

@@ -1,7 +1,5 @@
 """The members' open amounts as text for the terminal."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Open amounts between the members and the community, as the stored accounts have them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """Writing the office's SEPA files, and withdrawing a file that the bank did not execute."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime

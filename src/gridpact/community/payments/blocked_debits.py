@@ -1,7 +1,5 @@
 """The direct debits that new invoices would announce, but that no SEPA file can have."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """Members' payments in cash, which settle an invoice without a bank statement."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import BankRow, Payment

@@ -1,7 +1,5 @@
 """Earlier direct debits, completed with the creditors and return reasons that they lack."""
 
-from __future__ import annotations
-
 from bisect import insort
 from contextlib import suppress
 from dataclasses import replace

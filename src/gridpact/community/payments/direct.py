@@ -1,7 +1,5 @@
 """Invoices that the buyer pays to the seller itself, and the seller's record of their payment."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.billing.issue_log import (

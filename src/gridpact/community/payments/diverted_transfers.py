@@ -4,8 +4,6 @@ Such a decision gets a warning, and is stored as a question. The question is ope
 of that time is unpaid, until the entry is matched with it or a person leaves it as it is.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.mentions import split_names

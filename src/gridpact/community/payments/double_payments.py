@@ -1,7 +1,5 @@
 """Payments that count twice: from a withdrawn SEPA file and its replacement, or also as cash."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The ids of the office's next direct debits and payouts, and of their batches."""
 
-from __future__ import annotations
-
 import hashlib
 from collections import Counter, defaultdict
 from itertools import count

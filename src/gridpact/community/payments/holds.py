@@ -1,7 +1,5 @@
 """The reasons in a member's account for which a direct debit or a payout has to wait."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING

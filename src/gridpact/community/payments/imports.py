@@ -1,7 +1,5 @@
 """Undo the import of bank statements as a whole."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.bank import State

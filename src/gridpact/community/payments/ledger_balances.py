@@ -1,7 +1,5 @@
 """The deposits and payouts that make each balance on the ledger equal its bills plus payments."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from contextlib import contextmanager
 from functools import cache

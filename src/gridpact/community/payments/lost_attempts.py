@@ -1,7 +1,5 @@
 """Returned debits and payouts whose SEPA file the office lacks, as it may after a restore."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from stdnum import iban

@@ -1,7 +1,5 @@
 """Recovery of SEPA batches that the bank executed but a restored backup does not know."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import datetime, time

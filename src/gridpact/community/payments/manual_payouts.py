@@ -1,7 +1,5 @@
 """The payouts that a Swiss community may have made by hand, before it had payout files."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level, list_findings

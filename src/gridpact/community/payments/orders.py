@@ -1,7 +1,5 @@
 """The direct debits and payouts that the office sends next, and their ids."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import replace
 from datetime import date

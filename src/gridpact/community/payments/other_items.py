@@ -1,7 +1,5 @@
 """Open items without a document: opening balances, payments on account, shares and sales."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import TYPE_CHECKING
 

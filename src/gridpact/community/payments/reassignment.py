@@ -1,7 +1,5 @@
 """A person's decisions about bank entries: assigned to invoices, ignored or duplicate."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

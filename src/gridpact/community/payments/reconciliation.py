@@ -1,7 +1,5 @@
 """The office's bank entries while one command changes them, and their commit."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from datetime import date

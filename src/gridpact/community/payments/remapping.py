@@ -1,7 +1,5 @@
 """The correction of bank entries that were read from a table with wrong columns or signs."""
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import suppress
 from typing import TYPE_CHECKING

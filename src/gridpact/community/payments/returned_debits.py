@@ -1,7 +1,5 @@
 """Returned direct debits: their reasons in plain words, and how each amount gets paid now."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The balances of imported statements, and their comparison with the books."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Single direct debits and payouts that the bank left out when it executed their file."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 

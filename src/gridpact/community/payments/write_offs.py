@@ -1,7 +1,5 @@
 """Write-offs, which close an amount that will never be paid."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

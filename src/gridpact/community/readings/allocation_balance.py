@@ -1,7 +1,5 @@
 """Comparison of the energy that the grid operator allocated with the energy that was delivered."""
 
-from __future__ import annotations
-
 from itertools import zip_longest
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -3,8 +3,6 @@
 They come from a settings file that was edited by hand, or from an interrupted command.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.backups.restore import MARK

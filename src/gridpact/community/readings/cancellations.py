@@ -3,8 +3,6 @@
 The ledger cannot lose a reading, so cancelled ones stay on it, and billing asks about them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import datetime
 from typing import TYPE_CHECKING

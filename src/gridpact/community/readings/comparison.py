@@ -3,8 +3,6 @@
 It derives what an import of those files would have written, and expects exactly that.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from itertools import groupby
 from math import gcd

@@ -5,8 +5,6 @@ Archived XML and EDIFACT messages lose the member's parts. A table that also has
 cannot be edited safely, so the office has to decide on it.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 from datetime import datetime

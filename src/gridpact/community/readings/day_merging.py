@@ -1,7 +1,5 @@
 """Merging of two versions of a metering point's day, of which either may have gaps."""
 
-from __future__ import annotations
-
 from collections import Counter
 from math import gcd
 

@@ -1,7 +1,5 @@
 """The common prices at which a day is settled: those of the settings, or those that it has."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from itertools import groupby
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ A file's name has its first and last day and a digest of its metering point, so 
 index. `message_log` shows which files are missing.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from bisect import bisect_left, bisect_right

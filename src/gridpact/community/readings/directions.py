@@ -1,7 +1,5 @@
 """Completeness of metering points whose consumption and feed-in come in separate messages."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING

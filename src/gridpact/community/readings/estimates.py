@@ -1,7 +1,5 @@
 """Estimation of missing readings from the ledger's readings of earlier days."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple

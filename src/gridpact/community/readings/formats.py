@@ -1,7 +1,5 @@
 """A community's profiles of meter file formats: confirmed by an import, or added by users."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

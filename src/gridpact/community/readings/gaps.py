@@ -1,7 +1,5 @@
 """Reports on missing readings and on metering points that are not active yet."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date, datetime, timedelta
 from itertools import groupby

@@ -4,8 +4,6 @@ The ledger stores readings under a member, so they move when a handover is enter
 Readings of a metering point that nobody holds on a day stay in place, in case it gets a holder.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.readings.updates import plan_report

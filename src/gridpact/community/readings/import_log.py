@@ -1,7 +1,5 @@
 """The digests of imported meter files and statements, by which the inbox recognises a repeat."""
 
-from __future__ import annotations
-
 import hashlib
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ import log, and it is moved to the archive. Repeating a step changes nothing, an
 the inbox until the last one, so the next pass completes an interrupted one.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple

@@ -4,8 +4,6 @@ The ledger allocates a day only if all its readings have the same intervals. Fin
 added up, which is exact; dividing the coarser ones would invent energy that nobody measured.
 """
 
-from __future__ import annotations
-
 from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -4,8 +4,6 @@ People delete folders of old files. Without this record, nothing would show that
 of a reading, or its cancellation, ever existed.
 """
 
-from __future__ import annotations
-
 import hashlib
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

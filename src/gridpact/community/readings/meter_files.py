@@ -1,7 +1,5 @@
 """Assignment of the series in meter files to the metering points of the member table."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from contextlib import suppress

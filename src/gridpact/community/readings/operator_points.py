@@ -4,8 +4,6 @@ The points of the latest report are stored in the community's folder, so that th
 can be checked against them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 Members pay for what the operator allocated. The community's own allocation only serves as a check.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec

@@ -1,7 +1,5 @@
 """Comparison of the stored readings with the grid operator's totals and register readings."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date, datetime, timedelta
 from itertools import pairwise

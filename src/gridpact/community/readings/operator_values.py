@@ -1,7 +1,5 @@
 """The values in the grid operator's files, by series and day, without a member table."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -86,5 +84,5 @@ def _list_directions(
         sides.setdefault((series.meter, feeds_in), []).append(series)
     for (meter, feeds_in), side in sides.items():
         wh, shared_wh = report.wh[[FED_IN, SHARED] if feeds_in else [TAKEN, ALLOCATED], rows[meter]]
-        flags = np.max([series.flags for series in side], axis=0)
+        flags = np.array([series.flags for series in side], np.uint8).max(axis=0)
         yield side[0], OperatorValues(delivery, feeds_in, False, is_message, wh, shared_wh, flags)

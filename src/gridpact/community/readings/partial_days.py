@@ -4,8 +4,6 @@ The ledger holds only whole days. A part is kept until the ledger has a measurem
 interval of its day, so it also outlasts an estimate, whose intervals may be longer than its own.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING
 

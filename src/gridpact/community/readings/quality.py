@@ -4,8 +4,6 @@ A substitute value is final although it was not measured. A provisional value wi
 and so will a market's estimate for a missing file.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple

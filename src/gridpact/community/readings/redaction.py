@@ -4,8 +4,6 @@ It works on the syntax alone, so it also reaches messages that the readers rejec
 cancellations. Metering points are compared by `key_of`.
 """
 
-from __future__ import annotations
-
 import gzip
 import io
 import re
@@ -139,7 +137,7 @@ def _redact_xml(data: bytes, erased: AbstractSet[str]) -> bytes | None:
     parser.CharacterDataHandler, parser.StartDoctypeDeclHandler = texts.append, reject_doctype
     try:
         parser.Parse(data, True)
-    except (expat.ExpatError, ValueError, LookupError):
+    except expat.ExpatError, ValueError, LookupError:
         return data
     if points and set(points) <= erased:
         return None

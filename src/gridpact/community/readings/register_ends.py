@@ -1,7 +1,5 @@
 """The earliest and latest readings of registers, which show the energy between two imports."""
 
-from __future__ import annotations
-
 from operator import attrgetter
 from typing import TYPE_CHECKING
 

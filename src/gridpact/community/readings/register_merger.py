@@ -4,8 +4,6 @@ Invariant: between a point's earliest and latest reading, all energy is either s
 or part of exactly one sum. The exception is a gap across which the register falls or leaps.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

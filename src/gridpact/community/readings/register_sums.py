@@ -4,8 +4,6 @@ The ledger holds only the energy of intervals. The sums are therefore kept in th
 folder, so that an estimate matches them whenever it is made.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from datetime import datetime
 from itertools import pairwise

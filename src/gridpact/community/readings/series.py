@@ -1,7 +1,5 @@
 """Energy of metering points by interval and by day, and its split among members."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Settlement of days whose readings are complete, at the prices that apply to them."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 

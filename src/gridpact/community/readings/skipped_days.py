@@ -1,7 +1,5 @@
 """Notes on the readings that an import skips because they lie outside a membership."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from itertools import compress

@@ -3,8 +3,6 @@
 A day is checked by settling it again on a copy of the state, with the ledger's own rules.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Merging of imported readings with the stored ones, and the transactions that report them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from datetime import datetime

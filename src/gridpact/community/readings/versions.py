@@ -6,8 +6,6 @@ value that they do reproduce, if a newer message has been deleted from the archi
 time of creation, but the import log shows whether it is a repeat.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The billing periods of a community, whose length may change from a date."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """Translatable messages for the validation errors that msgspec reports about `community.toml`."""
 
-from __future__ import annotations
-
 import re
 
 from gridpact.core.text.translation import Message, join_messages, verbatim

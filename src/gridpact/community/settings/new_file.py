@@ -1,7 +1,5 @@
 """The `community.toml` that `init` writes for a new community."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile

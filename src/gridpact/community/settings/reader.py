@@ -1,7 +1,5 @@
 """Reading and validation of `community.toml`."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The tables of `community.toml` for addresses, e-mail accounts and contracts."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 import msgspec

@@ -1,7 +1,5 @@
 """The contents of `community.toml`, and the values that follow from them."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, Annotated, Literal
 

@@ -1,7 +1,5 @@
 """The prices of `community.toml` in the form in which the validators agree on them."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, Any, get_args
 

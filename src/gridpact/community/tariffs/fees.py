@@ -1,7 +1,5 @@
 """Fees in `community.toml`, and the charges that they cause for a member."""
 
-from __future__ import annotations
-
 from calendar import monthrange
 from datetime import date, timedelta
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """VAT on a member's own retail prices: its supplier's bill has them with, the ledger without."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from msgspec.structs import replace

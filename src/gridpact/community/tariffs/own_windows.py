@@ -3,8 +3,6 @@
 This is the notation of a market's windows, in which the name of the price can be left out.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from itertools import product

@@ -1,7 +1,5 @@
 """Checks for typing mistakes in a new price, fee or other numeric term, and in its days."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Prices of energy in `community.toml`."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 from typing import Annotated, NamedTuple

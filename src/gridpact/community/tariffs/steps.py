@@ -1,7 +1,5 @@
 """A tariff's prices by their first day, with gaps in which the common price applies."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

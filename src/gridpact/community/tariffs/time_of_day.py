@@ -1,7 +1,5 @@
 """Prices by time of day in `community.toml`, and their windows on a given day."""
 
-from __future__ import annotations
-
 from datetime import date, datetime, time, timedelta
 from itertools import groupby
 from typing import TYPE_CHECKING, Annotated, Literal, get_args

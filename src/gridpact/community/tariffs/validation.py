@@ -1,7 +1,5 @@
 """Check the prices and fees of the settings against each other and against the tax profile."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 A window has the hours, weekdays and months of a table `[time_of_day.KEY]`, followed by its prices.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The standing instructions and signatures of the members whose keys the office holds."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

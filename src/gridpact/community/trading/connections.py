@@ -4,8 +4,6 @@ A member's meter has a pseudonym, because the ledger's list of parties is public
 erased. It counts the energy of all the member's metering points.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The fuels of members' plants: the changes that a member table makes, and their findings."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple

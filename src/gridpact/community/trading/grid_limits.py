@@ -1,7 +1,5 @@
 """A community's choice of grid limits, and the transactions that put it on the ledger."""
 
-from __future__ import annotations
-
 from dataclasses import astuple
 from typing import TYPE_CHECKING, Annotated
 

@@ -1,7 +1,5 @@
 """The import of a published series of carbon intensities, with one transaction for each day."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Billing of a trading community's final days, and the reasons why other days have to wait."""
 
-from __future__ import annotations
-
 import shlex
 from collections import defaultdict
 from datetime import date, datetime

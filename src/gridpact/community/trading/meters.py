@@ -1,7 +1,5 @@
 """The key of a member's meter: issuing it to a device, replacing it, and revoking it."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING
 

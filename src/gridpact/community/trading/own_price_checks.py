@@ -1,7 +1,5 @@
 """Findings on the prices of members' own suppliers: which will bind, and which did not."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

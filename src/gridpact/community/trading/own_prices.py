@@ -5,8 +5,6 @@ office's agents sign a record again whenever it differs, so a crash, a move and 
 no steps of their own. After a restore, the ledger's record can be the newer one, and then stays.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 
@@ -147,7 +145,7 @@ class RecordCache:
             if inputs != self._inputs:
                 self._records = build_records(folder, read_settings(folder / SETTINGS), terms, day)
                 self._inputs = inputs
-        except (InputError, OSError, ValueError):
+        except InputError, OSError, ValueError:
             # The agents must go on trading. Commands report the fault, and `close` its effect.
             return {}
         return self._records

@@ -1,7 +1,5 @@
 """The warning that a market's retail price is without VAT, unlike that of the other modes."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Members' plants and grid buses, as the ledger of a trading community has them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """The technologies of members' plants, on which certificates and traced carbon depend."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.technologies import read_technologies

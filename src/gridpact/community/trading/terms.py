@@ -1,7 +1,5 @@
 """Market terms as people write them, such as `retail=30` and `wait=3d`."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from datetime import date

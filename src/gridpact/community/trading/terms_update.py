@@ -1,7 +1,5 @@
 """Changing the terms of a running market from a future day."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

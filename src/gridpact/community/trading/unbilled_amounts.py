@@ -1,7 +1,5 @@
 """The amounts that have reached members' accounts, and that wait for a day's next billing."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING, cast
 

@@ -1,7 +1,5 @@
 """The days that the office cannot bill before the witness confirms or a partner releases them."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Messages for the office on the readings that its witness has not confirmed, with real names."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING

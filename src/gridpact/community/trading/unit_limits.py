@@ -1,7 +1,5 @@
 """The power of members' plants and batteries as the limit of their sales."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 A partner organisation creates its own keys and sends only their public halves, in a candidate file.
 """
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The history of a community's changes."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.requests import LoggedRequest, select_requests

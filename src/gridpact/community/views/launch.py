@@ -1,7 +1,5 @@
 """The records of a community's public site: legal details, and the test of its address."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The office's open questions, from all sources, and their place among an action's findings."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """In-memory snapshot of a community, reloaded when one of its files changes."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from copy import copy

@@ -1,7 +1,5 @@
 """The witness's part of `validator doctor`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.office import command_line

@@ -4,8 +4,6 @@ The duty itself only looks for changes. It leaves the reading and comparing to a
 month's files hold up no other duty.
 """
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from functools import partial
 from threading import Lock

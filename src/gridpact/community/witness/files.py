@@ -1,9 +1,8 @@
 """The witness's import of the grid operator's files, by command or from its inbox."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from contextlib import suppress
+from itertools import batched
 from typing import TYPE_CHECKING, NamedTuple
 
 from nacl.exceptions import CryptoError
@@ -146,12 +145,12 @@ def read_inbox(
         files: the files that are complete, oldest first.
         retries_held: whether the formats or the members have changed since the last call.
     """
-    paths, held = list(files), set()
-    for first in range(0, len(paths), BATCH):
+    held = set()
+    for paths in batched(list(files), BATCH):
         with store.transaction():
             results = {
                 path: _read_inbox_file(folder, store, path, time_zone, matcher, retries_held)
-                for path in paths[first : first + BATCH]
+                for path in paths
             }
         # After a crash at this point, the next pass knows the files by their digests.
         for path, file in results.items():

@@ -1,7 +1,5 @@
 """The witness's own mailbox, from which the grid operator's files come into its inbox."""
 
-from __future__ import annotations
-
 import os
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING

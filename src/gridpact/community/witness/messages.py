@@ -1,7 +1,5 @@
 """The witness's import of grid operators' messages, with their pieces and versions."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date, datetime
 from typing import TYPE_CHECKING

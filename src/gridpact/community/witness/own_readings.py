@@ -1,7 +1,5 @@
 """The energy that the witness's own files have for the metering points that it objects to."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 

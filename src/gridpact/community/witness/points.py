@@ -4,8 +4,6 @@ The witness has no member table. It hashes the texts of a series that could be a
 in which `PointFinder` searches them.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The deletion of the witness's values, for days that have ended and for erased members."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

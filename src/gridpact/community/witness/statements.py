@@ -1,7 +1,5 @@
 """The witness's statements on a day: its comparison, and the results that the ledger lacks."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.office import MARKET

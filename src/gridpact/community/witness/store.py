@@ -5,8 +5,6 @@ after that member's files have arrived. The files themselves are not kept, since
 could not be deleted from them.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING, NamedTuple

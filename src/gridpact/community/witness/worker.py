@@ -1,7 +1,5 @@
 """One pass of the witness's slow work: its files, its deletions and its comparisons."""
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING, NamedTuple
 

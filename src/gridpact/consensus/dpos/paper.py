@@ -4,8 +4,6 @@ Source: [WANG24], 3.3.2. Ours: the messages and leader changes are those of our 
 delegates exchange no hashes before they vote. `PROTOCOL.md` describes the effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec
@@ -37,7 +35,7 @@ def proves(
     """Return whether an untrusted certificate proves the commit of the block with ID `subject`."""
     try:
         certificate = read_certificate(proof)
-    except (msgspec.MsgspecError, UnicodeDecodeError):
+    except msgspec.MsgspecError, UnicodeDecodeError:
         return False
     approval = Approval(certificate.height, certificate.turn, certificate.digest, subject)
     delegates = [voter.name for voter in members.voters]

@@ -1,7 +1,5 @@
 """Verification of prepared and commit certificates, stable checkpoints and new views."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec
@@ -149,7 +147,7 @@ def rotates_keys(proof: bytes) -> bool:
 def _read_changes(proof: bytes) -> list[Change]:
     try:
         changes = [read_change(answer.payload) for answer in read_proof(proof).changes]
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+    except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
         return []
     return [change for change in changes if change is not None]
 

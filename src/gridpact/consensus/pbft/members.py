@@ -1,7 +1,5 @@
 """PBFT membership: leader selection and weighted Byzantine quorums."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from gridpact.consensus.pbft.views import place_of, term_of

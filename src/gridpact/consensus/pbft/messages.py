@@ -1,7 +1,5 @@
 """PBFT messages and certificates. View numbers only increase, and each view has one leader."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Host adapter for PBFT and the protocols derived from it."""
 
-from __future__ import annotations
-
 import hashlib
 from bisect import bisect_left
 from collections.abc import Sequence
@@ -127,7 +125,7 @@ class PbftProtocol:
         """Verify the chain of membership changes, and then the subject's commit certificate."""
         try:
             decoded = read_proof(proof)
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
             return False
         history = MembershipHistory(self.replica_kind.members_kind(weights_of(members.voters)))
         checker = Checker(history, chain, verifier)

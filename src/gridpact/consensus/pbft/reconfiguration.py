@@ -5,8 +5,6 @@ views, so no view belongs to two memberships and votes of the old members cannot
 the new ones. A rotated key is such a change too, so every view has exactly one key per member.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Annotated
@@ -61,7 +59,7 @@ def read_change(payload: bytes) -> Change | None:
         return None
     try:
         change = _decode(payload[len(OWN) :])
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+    except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
         return None
     weights = dict(change.voters)
     is_sorted = change.voters == sorted(weights.items())

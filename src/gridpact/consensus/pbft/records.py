@@ -1,7 +1,5 @@
 """PBFT's write-ahead log records, and recovery from them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

@@ -4,8 +4,6 @@ Source: [CASTRO99]. Ours: only one height is in flight at a time, because a bloc
 previous block record. A replica that votes for a block has therefore committed all earlier ones.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Any

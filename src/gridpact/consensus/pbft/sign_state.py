@@ -1,7 +1,5 @@
 """Double-sign protection for PBFT: one block per view and height, and no view regression."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Annotated
 

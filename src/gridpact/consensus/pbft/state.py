@@ -1,7 +1,5 @@
 """The state that a PBFT replica's components share: view, log, votes and pending effects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any

@@ -3,8 +3,6 @@
 Source: [CASTRO99], section 4.3, for checkpoints. Additions are marked `ours:`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from gridpact.consensus.frames import signature_of

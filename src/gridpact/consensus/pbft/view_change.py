@@ -3,8 +3,6 @@
 Source: [CASTRO99], section 4.4. Additions are marked `ours:`.
 """
 
-from __future__ import annotations
-
 from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.certificates import start_of
 from gridpact.consensus.pbft.messages import Carried, NewView, ViewChange

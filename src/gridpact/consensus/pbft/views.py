@@ -4,8 +4,6 @@ Later views always have higher numbers. Ours: the paper needs only the count, be
 is static.
 """
 
-from __future__ import annotations
-
 _TURN = 1 << 20
 """Views per turn. A turn starts with each change block that keeps the same members and weights."""
 _EPOCH = 1 << 40

@@ -3,8 +3,6 @@
 Source: [CASTRO99], section 4.2. Additions are marked `ours:`.
 """
 
-from __future__ import annotations
-
 from msgspec import MsgspecError
 from msgspec.structs import replace
 
@@ -222,7 +220,7 @@ class Voting:
         """Return the seats after an untrusted change, or nothing if its notes are malformed."""
         try:
             return self._state.members.after(dict(change.voters), change.notes).seats
-        except (MsgspecError, UnicodeDecodeError, RecursionError, KeyError):
+        except MsgspecError, UnicodeDecodeError, RecursionError, KeyError:
             return ()
 
     def _is_change_to(self, seats: tuple[tuple[str, int], ...], change: Change) -> bool:

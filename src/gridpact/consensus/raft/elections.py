@@ -1,12 +1,10 @@
 """Raft leader election: election timeouts, pre-vote, and requesting and granting votes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 
 from gridpact.consensus.raft.messages import RaftMessage, VoteReply, VoteRequest
-from gridpact.consensus.raft.rules import CANDIDATE, ELECTION, LEADER, TRIAL
+from gridpact.consensus.raft.rules import ELECTION, Role
 from gridpact.consensus.raft.state import BecomeFollower, State
 from gridpact.consensus.state_machine import SetTimer
 
@@ -65,7 +63,7 @@ class Elections:
         state = self._state
         if not state.rules.trial_votes or not isinstance(message, VoteRequest) or message.asked_to:
             return False
-        if state.role is LEADER:
+        if state.role is Role.LEADER:
             return True
         heard = self._heard_leader_ms
         return heard is not None and state.now_ms - heard < state.rules.timeouts.least_ms
@@ -78,7 +76,7 @@ class Elections:
         Source: [XIONG23], section 4.1.1, election, step 1.
         """
         state = self._state
-        if state.role is LEADER:
+        if state.role is Role.LEADER:
             return
         left_ms = self.deadline_ms - state.now_ms
         if left_ms > 0:
@@ -107,7 +105,7 @@ class Elections:
     def _become_pre_candidate(self) -> None:
         """Start a pre-vote, which leaves the term unchanged. Source: [ONGARO14], section 9.6."""
         state = self._state
-        state.role, state.leader = TRIAL, ""
+        state.role, state.leader = Role.TRIAL, ""
         self.votes = {state.name}
         self.reset_timeout()
         self._ask_for_votes(state.term + 1, trial=True, asked_to=False)
@@ -118,7 +116,7 @@ class Elections:
         Source: [XIONG23], section 4.1.1, election, step 1: follower times out, term + 1.
         """
         state = self._state
-        state.role, state.leader = CANDIDATE, ""
+        state.role, state.leader = Role.CANDIDATE, ""
         state.term += 1
         state.voted_for = state.name
         state.record_vote()
@@ -184,12 +182,12 @@ class Elections:
         """
         state = self._state
         if reply.trial:
-            expected, role = state.term + 1, TRIAL
+            expected, role = state.term + 1, Role.TRIAL
             if not reply.granted and reply.term > state.term:
                 self._become_follower(reply.term, "")
                 return
         else:
-            expected, role = state.term, CANDIDATE
+            expected, role = state.term, Role.CANDIDATE
         # Votes from an earlier election, and pre-votes, must not count in this election.
         if state.role is role and reply.granted and reply.term == expected:
             self.votes.add(peer)
@@ -197,7 +195,7 @@ class Elections:
 
     def on_persisted(self, token: int) -> None:
         """Count the self-vote once it is durable. Ours: other votes obey the same rule."""
-        if self._state.role is CANDIDATE and token >= self._vote_token:
+        if self._state.role is Role.CANDIDATE and token >= self._vote_token:
             self.votes.add(self._state.name)
             self._count_votes()
 
@@ -205,7 +203,7 @@ class Elections:
         state = self._state
         if not state.membership.elects(self.votes):
             return
-        if state.role is TRIAL:
+        if state.role is Role.TRIAL:
             self.become_candidate(asked_to=False)
-        elif state.role is CANDIDATE:
+        elif state.role is Role.CANDIDATE:
             self._become_leader()

@@ -1,11 +1,9 @@
 """The Raft follower: log consistency check, replication and acknowledgement."""
 
-from __future__ import annotations
-
 from gridpact.consensus.raft.elections import Elections
 from gridpact.consensus.raft.messages import Append, AppendReply, Entry, InstallSnapshot
 from gridpact.consensus.raft.records import Entries, Snapshot
-from gridpact.consensus.raft.rules import FOLLOWER
+from gridpact.consensus.raft.rules import Role
 from gridpact.consensus.raft.state import BecomeFollower, State
 from gridpact.consensus.state_machine import Restore
 from gridpact.core.errors import invariant
@@ -84,7 +82,7 @@ class FollowerRole:
     def _accept_leader(self, peer: str) -> None:
         """Recognise the sender as the leader of this term."""
         state = self._state
-        if state.role is not FOLLOWER or state.leader != peer:
+        if state.role is not Role.FOLLOWER or state.leader != peer:
             self._become_follower(state.term, peer)
         self._elections.record_leader_contact()
 

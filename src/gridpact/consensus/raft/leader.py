@@ -3,8 +3,6 @@
 This state is volatile and discarded on stepping down. Anything that outlives it is in `State`.
 """
 
-from __future__ import annotations
-
 from gridpact.consensus.configuration import are_usable, configuration_of, weights_of
 from gridpact.consensus.frames import PAYLOAD_MAX
 from gridpact.consensus.raft.messages import (
@@ -16,7 +14,7 @@ from gridpact.consensus.raft.messages import (
 )
 from gridpact.consensus.raft.progress import Progress
 from gridpact.consensus.raft.records import Entries
-from gridpact.consensus.raft.rules import HEARTBEAT, LEADER
+from gridpact.consensus.raft.rules import HEARTBEAT, Role
 from gridpact.consensus.raft.state import BecomeFollower, State
 from gridpact.consensus.state_machine import CancelTimer, ReadReady, Refused, Send, SetTimer
 from gridpact.core.codec import encode
@@ -66,7 +64,7 @@ class LeaderRole:
     def on_seated(self, peers: tuple[str, ...]) -> None:
         """Replicate to these validators too, voters or not. Source: [ONGARO14], section 4.2.1."""
         self._seated = peers
-        if self._state.role is LEADER:
+        if self._state.role is Role.LEADER:
             self._sync_progress()
 
     def _sync_progress(self) -> None:
@@ -88,7 +86,7 @@ class LeaderRole:
         state = self._state
         uncommitted = state.log.last_index - state.commit
         if (
-            state.role is not LEADER
+            state.role is not Role.LEADER
             or self._transferee
             or uncommitted >= UNDECIDED_MAX
             or not 0 < len(payload) <= PAYLOAD_MAX
@@ -99,7 +97,7 @@ class LeaderRole:
 
     def _refuse(self, token: int) -> None:
         state = self._state
-        leader = "" if state.role is LEADER else state.leader
+        leader = "" if state.role is Role.LEADER else state.leader
         state.effects.append(Refused(token, leader))
 
     def _append(self, entry: Entry) -> None:
@@ -161,7 +159,7 @@ class LeaderRole:
         section 6.2.
         """
         state = self._state
-        if state.role is not LEADER:
+        if state.role is not Role.LEADER:
             return
         if self._transferee and state.now_ms >= self._transfer_until_ms:
             self._transferee = ""  # ours: abort a leadership transfer that timed out
@@ -202,7 +200,7 @@ class LeaderRole:
         """
         state = self._state
         progress = self.progress.get(peer)
-        if state.role is not LEADER or reply.term != state.term or progress is None:
+        if state.role is not Role.LEADER or reply.term != state.term or progress is None:
             return
         progress.record_reply(state.now_ms, min(reply.question, self._heartbeat_round))
         if not reply.accepted:
@@ -252,7 +250,7 @@ class LeaderRole:
         state = self._state
         # The commit index may be stale until the leader has committed an entry of its own term.
         if (
-            state.role is not LEADER
+            state.role is not Role.LEADER
             or state.log.term_at(state.commit) != state.term
             or len(self._reads) >= READS_MAX
         ):
@@ -282,7 +280,7 @@ class LeaderRole:
         # One change at a time, and only after a commit in this term. Otherwise two uncommitted
         # configurations could have disjoint quorums.
         ready = (
-            state.role is LEADER
+            state.role is Role.LEADER
             and not self._transferee
             and not current.is_joint
             and state.log.configurations[-1][0] <= state.commit
@@ -313,7 +311,7 @@ class LeaderRole:
         """Start a leadership transfer. Source: [ONGARO14], section 3.10."""
         state = self._state
         eligible = state.membership.rank.keys() - {state.name}  # ours: no outgoing voter
-        if state.role is not LEADER or target not in eligible or self._transferee:
+        if state.role is not Role.LEADER or target not in eligible or self._transferee:
             return
         self._transferee = target
         self._transfer_until_ms = state.now_ms + state.rules.timeouts.least_ms

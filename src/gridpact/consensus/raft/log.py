@@ -1,7 +1,5 @@
 """The in-memory Raft log: a snapshot, the entries after it, and their configurations."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.consensus.configuration import Configuration

@@ -1,7 +1,5 @@
 """Raft membership: quorums of simple and joint configurations, and rules for changing them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Protocol
 

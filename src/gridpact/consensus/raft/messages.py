@@ -3,8 +3,6 @@
 Numbers are unsigned and sizes are bounded, so a peer cannot force unbounded allocation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Annotated, Any
 

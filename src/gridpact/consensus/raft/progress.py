@@ -1,7 +1,5 @@
 """The leader's replication progress and flow control for one follower."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 INFLIGHT_MAX = 64

@@ -1,7 +1,5 @@
 """Host adapters for standard and weighted Raft: `RAFT` and `WEIGHTED_RAFT`."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Sequence
 from random import Random
@@ -15,7 +13,7 @@ from gridpact.consensus.raft.membership import Membership
 from gridpact.consensus.raft.messages import Append, RaftMessage
 from gridpact.consensus.raft.records import Entries, Stored, Vote, record_bytes, recover
 from gridpact.consensus.raft.replica import RaftReplica
-from gridpact.consensus.raft.rules import HEARTBEAT, LEADER, Rules
+from gridpact.consensus.raft.rules import HEARTBEAT, Role, Rules
 from gridpact.consensus.raft.sign_state import RaftPosition, RaftPromises
 from gridpact.consensus.raft.variants import Profile, Timing, raft, weighted_raft
 from gridpact.consensus.state_machine import Finality, Signer, Verifier
@@ -126,7 +124,7 @@ class RaftView:
         replica = self._replica
         log = replica.log
         return (
-            replica.role is LEADER
+            replica.role is Role.LEADER
             and replica.commit == log.last_index
             and log.last_term == replica.term
         )
@@ -147,7 +145,7 @@ class RaftView:
     def hurried(self) -> str:
         """Return the heartbeat timer, unless a newer entry already carries the commit index."""
         replica = self._replica
-        if replica.role is not LEADER or replica.commit != replica.log.last_index:
+        if replica.role is not Role.LEADER or replica.commit != replica.log.last_index:
             return ""
         self._announced = replica.commit
         return HEARTBEAT

@@ -4,8 +4,6 @@ A crash can cut the WAL anywhere. The host drops a torn last record, so recovery
 prefix of the records that were written.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Annotated

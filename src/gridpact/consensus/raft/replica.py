@@ -11,8 +11,6 @@ that involve more than one component.
 Sources: [ONGARO14] (Raft), [XIONG23], section 4.1 (weights). Additions are marked `# ours:`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from random import Random
 from typing import Any, ClassVar
@@ -34,7 +32,7 @@ from gridpact.consensus.raft.messages import (
     is_well_formed,
 )
 from gridpact.consensus.raft.records import Snapshot, Stored
-from gridpact.consensus.raft.rules import ELECTION, FOLLOWER, HEARTBEAT, LEADER, Role, Rules
+from gridpact.consensus.raft.rules import ELECTION, HEARTBEAT, Role, Rules
 from gridpact.consensus.raft.state import State
 from gridpact.consensus.state_machine import (
     CancelTimer,
@@ -153,7 +151,7 @@ class RaftReplica:
     def _on_persisted(self, token: int) -> None:
         """Count the replica's own vote or entries. Ours: they count only once they are durable."""
         self.elections.on_persisted(token)
-        if self.state.mark_durable(token) and self.state.role is LEADER:
+        if self.state.mark_durable(token) and self.state.role is Role.LEADER:
             self.leading.decide()
 
     def _on_compact(self, height: int, data: bytes) -> None:
@@ -230,13 +228,13 @@ class RaftReplica:
         replica a follower.
         """
         state = self.state
-        was_leader = state.role is LEADER
+        was_leader = state.role is Role.LEADER
         # The vote is cleared only when the term increases; otherwise it could be cast twice.
         if term > state.term:
             state.term, state.voted_for = term, ""
             state.record_vote()
             self.elections.begin_term()
-        state.role, state.leader = FOLLOWER, leader
+        state.role, state.leader = Role.FOLLOWER, leader
         self.elections.votes = set()
         if was_leader:
             self.leading.end()
@@ -245,7 +243,7 @@ class RaftReplica:
     def _become_leader(self) -> None:
         """Take up leadership. Source: [XIONG23], section 4.1.1, election, step 3."""
         state = self.state
-        state.role, state.leader = LEADER, state.name
+        state.role, state.leader = Role.LEADER, state.name
         state.effects.append(CancelTimer(ELECTION))
         self.leading.begin()
 

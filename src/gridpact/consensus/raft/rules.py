@@ -1,10 +1,7 @@
 """The rules that define a Raft variant, and the shared role and timer names."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import Enum
-from typing import Final
 
 from gridpact.consensus.quorum import QuorumRule, WeightMajority
 from gridpact.consensus.raft.membership import ChangeRule, JointChange
@@ -38,10 +35,3 @@ class Role(Enum):
     """A pre-candidate, which is collecting pre-votes."""
     CANDIDATE = "candidate"
     LEADER = "leader"
-
-
-FOLLOWER: Final = Role.FOLLOWER
-TRIAL: Final = Role.TRIAL
-CANDIDATE: Final = Role.CANDIDATE
-LEADER: Final = Role.LEADER
-"""Module-level aliases, because enum member lookup is slow in Python 3.11."""

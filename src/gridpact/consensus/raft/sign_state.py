@@ -1,7 +1,5 @@
 """Double-sign protection for Raft: one vote per term, and no loss of acknowledged entries."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Annotated
 

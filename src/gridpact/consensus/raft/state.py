@@ -3,8 +3,6 @@
 The rule "persist before sending" is enforced in one place, `State.send`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from gridpact.consensus.configuration import Configuration
@@ -13,7 +11,7 @@ from gridpact.consensus.raft.log import Log
 from gridpact.consensus.raft.membership import Membership
 from gridpact.consensus.raft.messages import RaftMessage
 from gridpact.consensus.raft.records import RaftRecord, Snapshot, Stored, Vote, record_bytes
-from gridpact.consensus.raft.rules import FOLLOWER, Role, Rules
+from gridpact.consensus.raft.rules import Role, Rules
 from gridpact.consensus.state_machine import Decide, Effect, Finality, Persist, Send
 
 _CRASH = Finality.CRASH
@@ -28,7 +26,7 @@ class State:
         self, name: str, stored: Stored, rules: Rules, framing: Framing[RaftMessage]
     ) -> None:
         self.name, self.rules, self.framing = name, rules, framing
-        self.role: Role = FOLLOWER
+        self.role: Role = Role.FOLLOWER
         self.term, self.voted_for = stored.term, stored.voted_for
         self.leader = ""
         self.log = Log(stored)

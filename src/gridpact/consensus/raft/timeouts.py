@@ -1,7 +1,5 @@
 """Election timeouts: randomized, or staggered by voting weight."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 from typing import Protocol

@@ -3,8 +3,6 @@
 The `paper` profile is our reading of the publication. Deployments use `hardened`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 

@@ -1,7 +1,5 @@
 """SDBFT commit certificates: the signatures of a majority of the delegates."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import msgspec
@@ -65,7 +63,7 @@ def proves(
     """Return whether an untrusted certificate proves the commit of the block with ID `subject`."""
     try:
         certificate = read_certificate(proof)
-    except (msgspec.MsgspecError, UnicodeDecodeError):
+    except msgspec.MsgspecError, UnicodeDecodeError:
         return False
     approval = Approval(certificate.height, certificate.turn, certificate.digest, subject)
     delegates = [voter.name for voter in members.voters]

@@ -1,7 +1,5 @@
 """SDBFT messages. Each turn (round) has one leader and at most one block."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.consensus.votes import Digest, Number, Payload, Signatures, Subject

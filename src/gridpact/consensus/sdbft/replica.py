@@ -3,8 +3,6 @@
 This is our reading of [AEPS22], sections 2.2 and 3.3. Additions are marked `ours:`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from hashlib import sha256
 from typing import Any

@@ -1,7 +1,5 @@
 """Carbon allowance policy of a scenario and the results of its compliance cycles."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import Literal

@@ -1,7 +1,5 @@
 """Validation of a household's assets, which reports all problems at once with their remedies."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem

@@ -6,8 +6,6 @@ efficiencies in micro-Wh, discharging one Wh removes 10^6, and nothing is rounde
 no scheduling; validation is in `asset_checks`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from enum import IntEnum

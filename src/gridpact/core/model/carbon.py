@@ -5,8 +5,6 @@ MW, intensities are in t/MWh (equal to kg/kWh) and carbon flows in t/h. Arrays o
 the shape (T, elements).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import TYPE_CHECKING
@@ -15,8 +13,8 @@ if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
-    IntArray = NDArray[np.int64]
-    FloatArray = NDArray[np.float64]
+type IntArray = NDArray[np.int64]
+type FloatArray = NDArray[np.float64]
 
 
 class SourceKind(IntEnum):

@@ -5,8 +5,6 @@ power flow, and contractual (market-based) carbon follows the contracts. They an
 questions and are never added together.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -1,7 +1,5 @@
 """Certificate table with one row per device and slot, as exchanged with other registries."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 

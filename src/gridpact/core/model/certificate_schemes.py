@@ -1,7 +1,5 @@
 """Built-in certificate schemes. A zone either names one or defines its own."""
 
-from __future__ import annotations
-
 from gridpact.core.model.certificates import Scheme
 
 MWH = 1_000_000

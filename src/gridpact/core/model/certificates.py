@@ -9,8 +9,6 @@ and a bundle holds a range of these numbers for each slot of a day. Bundles are 
 moving range boundaries, and a double-counted Wh shows as two overlapping ranges.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import IntEnum
 from typing import Annotated

@@ -1,7 +1,5 @@
 """Results of replaying a run's transactions through a simulated consensus protocol."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """The operation of simulated homes' devices, slot by slot."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

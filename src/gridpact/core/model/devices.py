@@ -4,8 +4,6 @@
 Temperatures are integers in thousandths of a degree Celsius (`_mc`).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import IntEnum
 

@@ -1,7 +1,5 @@
 """The choices and the skipped rows of a reader of prices or weather."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.core.units import SECONDS_PER_DAY

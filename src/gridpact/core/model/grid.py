@@ -4,8 +4,6 @@ This module holds data types only; the `grid` package reads, solves and curtails
 total of a balanced three-phase system.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The grid operator's terms in a scenario: charges outside the market, and import limits."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

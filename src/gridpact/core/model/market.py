@@ -1,7 +1,5 @@
 """Market records on the ledger. They are frozen, contain no floats and have no defaults."""
 
-from __future__ import annotations
-
 from enum import IntEnum, IntFlag
 
 from gridpact.core.codec import (

@@ -1,7 +1,5 @@
 """The members of a scenario, with their accounts, bidding strategies and assets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date
 from enum import IntEnum

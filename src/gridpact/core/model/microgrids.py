@@ -5,8 +5,6 @@ nano-currency. Costs are in pico-currency, which the quadratic term needs. Store
 in micro-Wh at the output side of the storage, so that each charged Wh adds an integer.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """A caller's data frame in the place of a scenario's data file."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Members' preferences for the sellers of their energy."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.core.codec import Text, Wire

@@ -1,7 +1,5 @@
 """A tariff price that follows a time series."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from gridpact.core.model.file_notes import NO_NOTES, FileNotes

@@ -1,7 +1,5 @@
 """Load and generation profiles of a run: the description of their files, and their values."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum
 from pathlib import Path

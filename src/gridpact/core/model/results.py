@@ -1,6 +1,7 @@
 """Results of a simulation run, as read by tables, reports and other tools."""
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since importing `Scenario` would form a cycle.
+from __future__ import annotations  # noqa: TID251
 
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Routing of trades over the grid: branches in integer watts and the paths of a slot's trades."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 `docs/reference/scenario.md` lists the keys of the TOML format. This module does not read files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import date

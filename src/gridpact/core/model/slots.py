@@ -4,8 +4,6 @@ All slots have the same length, except the last one of a day on which the clocks
 may not be a multiple of the slot length, and its last slot takes the remainder.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from dataclasses import dataclass
 from functools import lru_cache

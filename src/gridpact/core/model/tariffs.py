@@ -1,7 +1,5 @@
 """The tariff of a scenario, or of one of its participants."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from gridpact.core.model.price_series import PriceSeries

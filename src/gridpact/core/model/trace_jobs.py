@@ -5,8 +5,6 @@ parties that produced them. Source: [SUN23], sections 3.1 and 4.3. Ours: the sta
 deadlines.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import Annotated
 

@@ -4,8 +4,6 @@ Checks run in the order of the codes, so a transaction with several faults alway
 The numbers are stored in receipts on the ledger and never change their meaning.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 

@@ -4,8 +4,6 @@ Days on which the clocks change have a different number of slots, so a fixed ind
 wrong.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Rounding and digits come from `formatting`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from math import isfinite
 

@@ -5,8 +5,6 @@ invoices, and everything else half to even. Patterns and names come from Babel's
 imported on first use, and English numbers do not need it, so that light commands start quickly.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from decimal import Decimal, localcontext

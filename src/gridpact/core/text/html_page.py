@@ -1,7 +1,5 @@
 """Self-contained HTML pages, whose content security policy blocks all external resources."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """HTML builder that escapes all text by construction."""
 
-from __future__ import annotations
-
 import re
 from html import escape, unescape
 

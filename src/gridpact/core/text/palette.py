@@ -5,8 +5,6 @@ the background. Plots refer to a colour as `@bid`, and the page substitutes the 
 so that it follows the reader's colour scheme.
 """
 
-from __future__ import annotations
-
 LIGHT = {
     "paper": "#ffffff",
     "wash": "#f5f6f8",

@@ -1,7 +1,5 @@
 """Messages as JSON values, so that a stored one can be shown in any language later."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date, datetime
 from decimal import Decimal

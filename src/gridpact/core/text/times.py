@@ -1,7 +1,5 @@
 """Formatting of dates, slots and durations for English reports and terminal output."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, timedelta, timezone, tzinfo
 from functools import lru_cache
 from zoneinfo import ZoneInfo

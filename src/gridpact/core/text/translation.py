@@ -5,8 +5,6 @@ is one `.po` file, read when it is first needed. `docs/contributing/translating.
 workflow.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from copy import copy
@@ -16,7 +14,7 @@ from decimal import Decimal
 from functools import cache
 from pathlib import Path
 from string import Formatter as TemplateParser
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.formatting import Formatter
@@ -64,7 +62,7 @@ class Plain(NamedTuple):
     value: int | float | date
 
 
-Parameter: TypeAlias = "str | int | Decimal | date | DayRange | Money | Energy | Plain | Message"
+type Parameter = str | int | Decimal | date | DayRange | Money | Energy | Plain | Message
 """Strings are inserted unchanged. All other values are formatted for the reader's language."""
 
 

@@ -1,24 +1,16 @@
 """Allocation of traced emissions to loads and losses, in integer micrograms that balance."""
 
-from __future__ import annotations
-
 from collections import Counter
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
 
 import numpy as np
+from numpy.typing import ArrayLike
 
 from gridpact.core.errors import InputError, Problem, invariant
-from gridpact.core.model.carbon import Allocation, LoadKind, SourceKind
+from gridpact.core.model.carbon import Allocation, IntArray, LoadKind, SourceKind, Trace
 from gridpact.core.quantize import FLOAT_EXACT_MAX, round_half_even, round_unbounded
 from gridpact.core.units import INT64_MAX, split_by_largest_remainder
 from gridpact.energy.carbon.checks import TracingError
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from numpy.typing import ArrayLike
-
-    from gridpact.core.model.carbon import IntArray, Trace
 
 UG_PER_T = 1e12
 UNTRACED_MAX = 1e-4

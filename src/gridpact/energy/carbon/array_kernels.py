@@ -4,8 +4,6 @@ Each performs the same operations in the same order, so that it returns the same
 adds its weights in input order.
 """
 
-from __future__ import annotations
-
 from itertools import compress
 from math import nan
 from struct import Struct

@@ -1,7 +1,5 @@
 """Validation of solved flows and carbon intensities, with errors by snapshot and element."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 

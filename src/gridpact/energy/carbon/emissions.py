@@ -3,8 +3,6 @@
 Masses are CO2, or CO2 equivalents where stated. 1 t/MWh equals 1 kg/kWh.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 from types import MappingProxyType
 from typing import TYPE_CHECKING

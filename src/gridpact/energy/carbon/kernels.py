@@ -9,22 +9,15 @@ Power at a branch end counts as a flow only above `DEAD_MW`. numba does no bound
 `tracing` must pass arrays of matching shapes. numba's cache detects changes to this file only.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import numpy as np
+from numpy.typing import NDArray
 
 from gridpact.core.jit import kernel
+from gridpact.core.quantize import FloatArray, IntArray
 from gridpact.energy.carbon import array_kernels
 
-if TYPE_CHECKING:
-    from numpy.typing import NDArray
-
-    IntArray = NDArray[np.int64]
-    FloatArray = NDArray[np.float64]
-    BoolArray = NDArray[np.bool_]
-    UintArray = NDArray[np.uint32]
+BoolArray = NDArray[np.bool_]
+UintArray = NDArray[np.uint32]
 
 DEAD_MW = 1e-9
 """Zero-flow threshold (1 mW): below meter resolution and above power flow rounding."""

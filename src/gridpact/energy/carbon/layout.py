@@ -1,7 +1,5 @@
 """Index structures of a network's topology for the tracing sweeps, shared by all snapshots."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -8,20 +8,11 @@ numba's cache detects changes to this file only, so kernels that call each other
 here. After changing `DEAD_MW`, also change this file to invalidate the cache.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import numpy as np
 
 from gridpact.core.jit import kernel
+from gridpact.core.quantize import FloatArray, IntArray
 from gridpact.energy.carbon.kernels import DEAD_MW
-
-if TYPE_CHECKING:
-    from numpy.typing import NDArray
-
-    IntArray = NDArray[np.int64]
-    FloatArray = NDArray[np.float64]
 
 CLOSED_RING = -1
 """Pivot value that marks a loop of buses that no source reaches."""

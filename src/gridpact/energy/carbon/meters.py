@@ -1,14 +1,10 @@
 """Gross or net treatment of load and generation behind one meter."""
 
-from __future__ import annotations
-
 from enum import IntEnum
-from typing import TYPE_CHECKING
 
 import numpy as np
 
-if TYPE_CHECKING:
-    from gridpact.core.model.carbon import FloatArray
+from gridpact.core.model.carbon import FloatArray
 
 
 class MeterPolicy(IntEnum):

@@ -4,8 +4,6 @@ If intensities are intervals, each batch is traced once with the lower and once 
 bounds. Storage states carry over between batches, separately for each bound.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING

@@ -5,7 +5,8 @@ E += eta_c P_c - P_d / eta_d,  C += rho_bus P_c - e P_d,  e = C / (eta_d E).
 Storage losses raise the intensity of the remaining energy, so all absorbed carbon is released.
 """
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since importing `Tracer` would form a cycle.
+from __future__ import annotations  # noqa: TID251
 
 from dataclasses import dataclass, replace
 from functools import partial

@@ -3,14 +3,20 @@
 It uses the proportional sharing principle: every outflow of a bus has the mix of its inflows.
 """
 
-from __future__ import annotations
-
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, invariant
-from gridpact.core.model.carbon import SourceShares, Trace
+from gridpact.core.model.carbon import (
+    FloatArray,
+    FlowNetwork,
+    IntArray,
+    SolvedFlow,
+    SourceShares,
+    Trace,
+)
 from gridpact.energy.carbon.checks import TracingError, check_flow, check_intensity, locate_snapshot
 from gridpact.energy.carbon.kernels import branch_mix, sweep_radial
 from gridpact.energy.carbon.layout import build_incidence, order_radial
@@ -22,9 +28,6 @@ from gridpact.energy.carbon.meshed_kernels import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
-    from gridpact.core.model.carbon import FloatArray, FlowNetwork, IntArray, SolvedFlow
     from gridpact.energy.carbon.checks import Locate
 
 SOURCES_AT_ONCE = 256

@@ -5,8 +5,6 @@ so that every file format gives the same branch: power-grid-model has only the p
 transformer, and pandapower's T model changes voltages by up to 3e-6 pu.
 """
 
-from __future__ import annotations
-
 import cmath
 import math
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Consistency checks across the elements of a network; `rows` validates individual values."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Diagnosis of voltage collapse: the loadability limit and the weakest bus."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

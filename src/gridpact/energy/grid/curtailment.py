@@ -3,8 +3,6 @@
 Power flows use floats, but all energies that this module returns are integer Wh.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

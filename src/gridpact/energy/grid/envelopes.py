@@ -5,8 +5,6 @@ connections that load this element keep that limit, and it rises further for all
 can be raised without lowering one that is already as low.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np

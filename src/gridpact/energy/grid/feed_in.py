@@ -4,8 +4,6 @@
 draws its demand, however, so only a lower feed-in can relieve the grid.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from operator import sub
 from typing import TYPE_CHECKING
@@ -109,7 +107,7 @@ class SlotCheck:
         All buyers draw their demand, and the energy that was not cut is fed in.
         """
         support_wh = self._find_support(trades, cut_wh)
-        pairs = list(zip(trades, map(sub, cut_wh, support_wh), strict=True))
+        pairs = list(zip(trades, map(sub, cut_wh, support_wh, strict=True), strict=True))
         kept = [replace(trade, energy_wh=trade.energy_wh - wh) for trade, wh in pairs]
         cut = [replace(trade, energy_wh=wh) for trade, wh in pairs]
         check = replace(self, baseline_w=self._add_trades(kept))

@@ -7,8 +7,6 @@ every voltage and current. If these bounds confirm the assumed deviation, the po
 a contraction on that region, so the solution exists and obeys them.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

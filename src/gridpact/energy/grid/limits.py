@@ -1,7 +1,5 @@
 """Violations of voltage limits and branch loading limits in a power flow."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

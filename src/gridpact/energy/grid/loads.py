@@ -1,7 +1,5 @@
 """Bus loads from customer profiles, from a power factor, or from a network's nominal values."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 
@@ -105,4 +103,5 @@ def lagging_q_var(p_w: FloatArray | IntArray, power_factor: float) -> FloatArray
         message = f"{power_factor:g} is not allowed; allowed: above 0 and up to 1; correct it"
         raise InputError([Problem("power_factor", message)])
     tangent = math.sqrt(1 - power_factor**2) / power_factor
-    return np.maximum(np.asarray(p_w, dtype=np.float64), 0.0) * tangent
+    drawn_w: FloatArray = np.maximum(np.asarray(p_w, dtype=np.float64), 0.0)
+    return drawn_w * tangent

@@ -1,7 +1,5 @@
 """Batch AC power flow with the Newton-Raphson solver of power-grid-model."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Branch outages for contingency analysis."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

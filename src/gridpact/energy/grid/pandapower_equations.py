@@ -4,8 +4,6 @@ Rows have their results under the prefix `res_`. A file lacks the solver's optio
 passes if any choice of options explains it.
 """
 
-from __future__ import annotations
-
 import cmath
 import math
 from dataclasses import replace

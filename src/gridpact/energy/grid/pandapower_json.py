@@ -5,8 +5,6 @@ The file is a JSON object with one nested JSON string per data frame, written by
 `pandapower_tables` maps the tables to network elements.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

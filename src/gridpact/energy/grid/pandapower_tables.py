@@ -6,8 +6,6 @@ or repeated.
 Source: pandapower's documentation of its elements and its branch model, release 3.5.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -4,8 +4,6 @@ power-grid-model comes with the `grid` extra. Buses joined by closed switches be
 every line and transformer becomes a generic branch.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import numpy as np

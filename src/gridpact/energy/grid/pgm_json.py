@@ -6,8 +6,6 @@ Source: power-grid-model, user manual, "Components" and "Serialization format sp
 release 1.12.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from typing import Any

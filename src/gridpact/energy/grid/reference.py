@@ -1,7 +1,5 @@
 """Network references: `simbench:CODE`, `pandapower:FILE`, `pgm:FILE` and `csv:FOLDER`."""
 
-from __future__ import annotations
-
 import warnings
 from functools import cache
 from importlib import resources

@@ -4,8 +4,6 @@ It uses only operations that every machine rounds identically, so the same file 
 same integers.
 """
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

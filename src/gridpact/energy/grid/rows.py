@@ -4,13 +4,10 @@ A row never raises for a bad value: it records the problem and returns a placeho
 type. Returned values are valid only if `Source.problems` stays empty.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from gridpact.core.errors import InputError, Problem, closest, shown
 
@@ -21,8 +18,6 @@ POSITIVE = 1e-9
 """Minimum of a value that must be positive, in any unit."""
 PLACEHOLDER = 1.0
 """Placeholder for a missing or invalid number; it suits every column and is never used."""
-
-Value = TypeVar("Value")
 
 
 @dataclass(slots=True)
@@ -173,7 +168,7 @@ class Row:
         self.problem(f"{column} = {shown(value)}; allowed: {allowed}{hint}")
         return known[0]
 
-    def _use_default(self, column: str, allowed: str, default: Value | None) -> Value | None:
+    def _use_default[Value](self, column: str, allowed: str, default: Value | None) -> Value | None:
         if default is None:
             self.problem(f"{column} is missing; allowed: {allowed}; add it")
         return default

@@ -1,7 +1,5 @@
 """Topology processing: busbars, open branch ends, islands and energised buses."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Catalogue of format profiles: the bundled ones and users' files, and their recognition."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from functools import cache, lru_cache

@@ -1,7 +1,5 @@
 """Validation of a meter file's value cells, and their conversion to energy per interval."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Local timestamps in the hours that daylight-saving changes skip or repeat."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Checks for energy that is counted twice, because two columns or series measure the same."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Defaults for the [profiles] keys that a scenario omits: time column, label and unit."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The meter files in a folder."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem

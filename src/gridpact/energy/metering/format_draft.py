@@ -1,7 +1,5 @@
 """The text of a drafted format profile, with sample values and the choices as comments."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any

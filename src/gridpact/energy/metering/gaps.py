@@ -1,7 +1,5 @@
 """Gaps in the reader's result: the check of the time span, and the substitution of readings."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

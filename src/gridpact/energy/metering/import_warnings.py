@@ -1,7 +1,5 @@
 """Warnings about input data that was repaired, skipped or is implausible."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import SUN, Quality, Repeats

@@ -1,7 +1,5 @@
 """Conversion of readings at irregular times into one reading for each fixed interval."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

@@ -4,8 +4,6 @@ A format profile and a scenario's column names are both translated into a `Layou
 after that step is shared.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 

@@ -1,7 +1,5 @@
 """Conversion of one file's layout to energy per series and slot."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The move of modelled plants, whose downloads end with an earlier year, to the readings' days."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The layout of a file whose columns and meters a scenario names, instead of a format profile."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 from unicodedata import normalize

@@ -1,7 +1,5 @@
 """Exact numbers from the value columns of a file, which are parsed together."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Intervals without a reading whose energy is known: from a register's rise, or stated as zero."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Bounds and tests that reveal a wrong unit, a faulty register, or a curve of the wrong shape."""
 
-from __future__ import annotations
-
 from itertools import pairwise, takewhile
 from math import gcd
 from operator import not_

@@ -4,8 +4,6 @@ A profile is a TOML file that decodes into `FormatProfile`. Names of columns and
 are matched by patterns, which ignore case and in which `*` stands for any text.
 """
 
-from __future__ import annotations
-
 import re
 from enum import StrEnum
 from typing import Literal

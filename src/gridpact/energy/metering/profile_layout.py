@@ -1,7 +1,5 @@
 """Application of a format profile to a table, which yields the table's layout."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Timestamps for the kinds of time columns that a format profile can describe."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 Every day has 48 half-hours. The manual's page on meter files says how clock changes are read.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import UTC

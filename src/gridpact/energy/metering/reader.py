@@ -1,7 +1,5 @@
 """The meter file reader: files and options in, series with quality flags out."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 from datetime import datetime

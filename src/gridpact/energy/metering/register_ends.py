@@ -1,7 +1,5 @@
 """The rise of a cumulative register between the end of one file and the start of the next."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

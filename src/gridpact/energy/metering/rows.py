@@ -1,7 +1,5 @@
 """The data rows of a table, dictionary-encoded so that each distinct text is read once."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The series that a scenario names, read from its meter files into the slots of its run."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass, field
 from pathlib import Path

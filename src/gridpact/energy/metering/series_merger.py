@@ -1,7 +1,5 @@
 """Merging of a series whose readings are spread over several files."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

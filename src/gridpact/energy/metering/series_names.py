@@ -1,7 +1,5 @@
 """Names of series in scenarios: a column, its import or export half, a sum, or a file."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The user's `--set` options for meter files, as a data policy and as changes to a profile."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Any
 

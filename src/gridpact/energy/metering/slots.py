@@ -1,7 +1,5 @@
 """Exact sums of intervals in slots, and the even division of intervals that span several slots."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
@@ -155,7 +153,8 @@ def add_terms(name: str, terms: Sequence[SlotEnergy], *, may_alternate: bool) ->
         if np.count_nonzero(total_s > longest_s) * 10 < np.count_nonzero(total_s):
             covered_s = np.minimum(total_s, longest_s)
     wh = np.sum([term.wh for term in terms], axis=0)
-    return SlotEnergy(name, wh, covered_s, np.max([term.flags for term in terms], axis=0))
+    flags = np.array([term.flags for term in terms], np.uint8).max(axis=0)
+    return SlotEnergy(name, wh, covered_s, flags)
 
 
 def split_into_slots(energy: SlotEnergy, bins_s: IntArray, edges_s: IntArray) -> SlotEnergy:

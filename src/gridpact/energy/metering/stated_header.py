@@ -1,7 +1,5 @@
 """Tables with the header and the delimiter that their format profile states."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The time zone that a meter file states, and its conflicts with a profile or a scenario."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import polars as pl

@@ -1,7 +1,5 @@
 """Substitutes for missing readings: the same slot of the previous week or day."""
 
-from __future__ import annotations
-
 from itertools import pairwise, product
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Translatable names for the terms that format profiles store in English."""
 
-from __future__ import annotations
-
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.profile import Role
 

@@ -1,7 +1,5 @@
 """Times in a notation that a format profile states as a pattern, such as `%d.%m.%Y * %H:%M`."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Remarks on times that were counted or guessed, each with its remedy."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

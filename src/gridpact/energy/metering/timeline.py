@@ -1,7 +1,5 @@
 """Placement of a file's rows in time: clock changes, order, gaps and repeated timestamps."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import dataclass

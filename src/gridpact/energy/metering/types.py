@@ -1,7 +1,5 @@
 """Options and results of the meter file reader."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import IntEnum
 from typing import TYPE_CHECKING, Literal

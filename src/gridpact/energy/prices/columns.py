@@ -1,7 +1,5 @@
 """The column of a file that holds the prices, with its unit and its decimal mark."""
 
-from __future__ import annotations
-
 import re
 from statistics import median_low
 from typing import TYPE_CHECKING

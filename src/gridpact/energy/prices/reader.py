@@ -1,7 +1,5 @@
 """Reading of price files into intervals with exact prices. Nothing is guessed or filled in."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

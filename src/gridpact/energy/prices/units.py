@@ -1,7 +1,5 @@
 """Units of energy prices, as scenarios and price files write them."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Reader for one slot's bus-to-bus trades from a CSV file, as input to routing."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, closest

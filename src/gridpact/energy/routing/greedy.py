@@ -1,7 +1,5 @@
 """Greedy routing: each trade in turn fills the cheapest paths that have spare capacity."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import invariant

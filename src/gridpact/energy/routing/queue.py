@@ -1,7 +1,5 @@
 """Hash, branch flows and losses of a queue of routed paths."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

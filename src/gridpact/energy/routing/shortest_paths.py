@@ -4,8 +4,6 @@ A branch is modelled as two opposite arcs, each with the branch's full capacity.
 neither adds capacity, because its trade may fail, nor consumes any.
 """
 
-from __future__ import annotations
-
 import heapq
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -3,8 +3,6 @@
 Floats stay inside this module. Results are integer Wh and pass `fault_of`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from itertools import pairwise

@@ -1,20 +1,14 @@
 """Exact validation of a queue of paths from any sender, without a path search."""
 
-from __future__ import annotations
-
 from collections import Counter
+from collections.abc import Mapping, Sequence
 from enum import IntEnum
 from itertools import pairwise
-from typing import TYPE_CHECKING
 
+from gridpact.core.model.grid import BusTrade
+from gridpact.core.model.routes import PathPart, PathQueue, RouteBranch, RouteNetwork
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.routing.queue import walk_path
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
-    from gridpact.core.model.grid import BusTrade
-    from gridpact.core.model.routes import PathPart, PathQueue, RouteBranch, RouteNetwork
 
 
 class RoutingFault(IntEnum):

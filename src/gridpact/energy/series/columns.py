@@ -1,7 +1,5 @@
 """The columns of a price or weather file as text, with notes on how they were read."""
 
-from __future__ import annotations
-
 import json
 import re
 from bisect import bisect_right

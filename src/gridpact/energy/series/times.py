@@ -1,7 +1,5 @@
 """The time of each row of a price or weather file, found and parsed by the meter readers."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, timezone

@@ -1,7 +1,5 @@
 """Outdoor temperatures from the files of DWD, PVGIS and Open-Meteo, and from plain tables."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Local days and slots in UTC: day boundaries, daylight-saving changes and time zone parsing."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta, timezone, tzinfo

@@ -4,8 +4,6 @@ Each reader reports invalid cells to the table, and returns a placeholder for th
 `Columns.check` before using the values.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from functools import partial
 from typing import TYPE_CHECKING

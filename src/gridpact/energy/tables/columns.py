@@ -1,7 +1,5 @@
 """The reader that turns a file, a pandas frame or a polars frame into the same checked columns."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from difflib import get_close_matches

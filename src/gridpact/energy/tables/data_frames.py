@@ -1,7 +1,5 @@
 """Conversion of a caller's polars or pandas data frame to polars columns."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Dictionary-encoded text. Meter files repeat few texts, so each is stored and parsed only once."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

@@ -5,8 +5,6 @@ hour are therefore rounded once, as a sum, and rounding errors do not accumulate
 24th decimal are first rounded half to even.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Tables that a library loads as a data frame: Parquet files, sheets and plug-in formats."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 

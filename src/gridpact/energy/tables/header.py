@@ -1,7 +1,5 @@
 """Detection of a table's header among the first rows of a file."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Parsing of timestamps with a time zone in files and options."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 INSTANT_RULE = "write 2024-06-01T12:00:00Z, or an offset such as +02:00 in place of the Z"

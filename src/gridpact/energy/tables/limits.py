@@ -1,7 +1,5 @@
 """Size limits of table files. They keep a damaged file from exhausting the memory."""
 
-from __future__ import annotations
-
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain
 

@@ -4,8 +4,6 @@ The rows `MeteringpointID`, `Name`, `Energy direction`, the period and `Metercod
 each column.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Collection of a data file's validation errors: all are counted, and the first are listed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 from typing import TYPE_CHECKING

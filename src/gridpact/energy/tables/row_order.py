@@ -1,7 +1,5 @@
 """Misleading dates that only the order of a table's rows reveals."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from typing import TYPE_CHECKING
 

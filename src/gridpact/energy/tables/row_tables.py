@@ -1,7 +1,5 @@
 """Tables with one record per row and known column names, such as contracts and energies."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ The library allocates the rectangle up to a sheet's last filled cell, and aborts
 fails. A start takes far longer than a small workbook, so one child serves all files and threads.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import resource
@@ -83,7 +81,7 @@ def _exchange(request: Request) -> dict[str, pl.DataFrame] | str | int:
     try:
         child.connection.send(request)
         response: dict[str, pl.DataFrame] | str = child.connection.recv()
-    except (EOFError, OSError):
+    except EOFError, OSError:
         status = child.process.wait()
         _stop_child()
         return status

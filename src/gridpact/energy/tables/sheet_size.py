@@ -1,7 +1,5 @@
 """The size of an XLSX workbook, as far as it is known without reading its values."""
 
-from __future__ import annotations
-
 import re
 import zipfile
 import zlib

@@ -1,7 +1,5 @@
 """The table that every file format is read into: a header and columns of text."""
 
-from __future__ import annotations
-
 import copy
 import hashlib
 from abc import ABC, abstractmethod

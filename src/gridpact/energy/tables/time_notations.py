@@ -1,7 +1,5 @@
 """Notations of timestamps in table files, and their conversion to wall-clock seconds in bulk."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable

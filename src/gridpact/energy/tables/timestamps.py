@@ -5,8 +5,6 @@ only the neighbouring rows resolve it. `Clock.times` marks such labels, and `Clo
 their possible instants.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, date, datetime, timedelta, tzinfo
 from functools import cache, lru_cache

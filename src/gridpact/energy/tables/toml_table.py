@@ -4,14 +4,12 @@ On an error, a reader records it and returns a placeholder of the right type, so
 keys can be checked too. Returned values are valid only if `Findings.problems` stays empty.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import date, datetime
 from decimal import Decimal
-from typing import Any, TypeVar
+from typing import Any
 
 from gridpact.core.errors import Problem, closest, shown
 from gridpact.core.units import MICRO_PER_CURRENCY
@@ -19,8 +17,6 @@ from gridpact.core.units import MICRO_PER_CURRENCY
 NAME_PATTERN = re.compile(r"[a-z0-9][a-z0-9._-]{0,47}")
 """Pattern of valid ledger identifiers, the same as that of `codec.Name`."""
 NAME_RULE = "1 to 48 of a-z, 0-9, '.', '_', '-', starting with a letter or digit"
-
-Choice = TypeVar("Choice")
 
 
 @dataclass(slots=True)
@@ -218,7 +214,7 @@ class TableReader:
             self.problem(key, f"{shown(value)} is not a valid name; allowed: {rule}; rename it")
         return value
 
-    def choice(
+    def choice[Choice](
         self, key: str, choices: Mapping[str, Choice], *, default: str | None = None
     ) -> Choice:
         """Read one of the given choices; required without a default."""

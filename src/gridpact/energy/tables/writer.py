@@ -1,7 +1,5 @@
 """Writing a table as CSV, as a workbook or as Parquet, by the file's name."""
 
-from __future__ import annotations
-
 import io
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The time zone that a file of meter readings, prices or weather states."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ Every household has the same battery. LP planning is compared with a baseline th
 constraint matrix for each household. Absolute times depend on the machine.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from statistics import median

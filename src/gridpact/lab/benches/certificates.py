@@ -1,7 +1,5 @@
 """Benchmark of issuing and retiring certificates for a PV fleet on a durable ledger."""
 
-from __future__ import annotations
-
 import asyncio
 import sqlite3
 import time

@@ -1,7 +1,5 @@
 """Benchmark of running a community: meter imports, monthly invoices and a final audit."""
 
-from __future__ import annotations
-
 import csv
 import dataclasses
 import subprocess

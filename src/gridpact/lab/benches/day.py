@@ -1,7 +1,5 @@
 """Benchmark of the time and memory that trading days take."""
 
-from __future__ import annotations
-
 import dataclasses
 from datetime import date, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Benchmark of a trading community's growth: live state, restart time and disk over a year."""
 
-from __future__ import annotations
-
 import asyncio
 import csv
 import io

@@ -3,8 +3,6 @@
 It needs Linux, whose kernel accounts each process's processor time in nanoseconds.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

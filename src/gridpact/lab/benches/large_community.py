@@ -1,7 +1,5 @@
 """The large community that the web benchmark serves."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, timedelta
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Throughput benchmark of the embedded ledger, in durable signed orders per second."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from time import perf_counter

@@ -4,8 +4,6 @@ Each step is a command in a process of its own. A child's peak memory is at leas
 parent, so this module imports little.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import subprocess

@@ -4,8 +4,6 @@ The ratio is comparable between machines; absolute times are not. All times are 
 include building the solver's input.
 """
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Sequence
 from functools import partial

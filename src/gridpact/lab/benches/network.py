@@ -1,7 +1,5 @@
 """Throughput and commit latency benchmarks of validator networks on this machine."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import sys

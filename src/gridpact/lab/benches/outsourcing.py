@@ -4,8 +4,6 @@ The flows are those of `lab bench tracing` at noon; each case is one snapshot, d
 Times are CPU times, except for the multi-process job, which is wall-clock.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 The ratio is comparable between machines; absolute times are not.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import importlib
 import importlib.util

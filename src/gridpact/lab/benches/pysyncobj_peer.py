@@ -4,8 +4,6 @@
 milliseconds. PySyncObj writes its journal to files but does not sync them to disk.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from multiprocessing import get_context

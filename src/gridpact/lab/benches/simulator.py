@@ -1,7 +1,5 @@
 """Benchmark of the simulator's messages per second on one core, with all checkers enabled."""
 
-from __future__ import annotations
-
 from time import process_time
 
 from gridpact.consensus.raft import Profile

@@ -1,7 +1,5 @@
 """Benchmark of the time and memory of studies, as sweeps and comparisons run them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import cycle
 from multiprocessing import get_context

@@ -1,19 +1,14 @@
 """Time a computation by repeating it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from time import perf_counter, process_time
-from typing import TypeVar
-
-Result = TypeVar("Result")
 
 REPEAT_S = 0.5
 """Total time for which a computation is repeated; slower computations run once."""
 RUNS = 5
 
 
-def best_of(run: Callable[[], Result]) -> tuple[float, Result]:
+def best_of[Result](run: Callable[[], Result]) -> tuple[float, Result]:
     """Return the minimum wall-clock time of several runs in seconds, and the last result."""
     best_s = spent_s = 0.0
     while True:
@@ -26,7 +21,7 @@ def best_of(run: Callable[[], Result]) -> tuple[float, Result]:
             return best_s, result
 
 
-def processor_ms(run: Callable[[], Result]) -> tuple[float, Result]:
+def processor_ms[Result](run: Callable[[], Result]) -> tuple[float, Result]:
     """Return the minimum CPU time of `RUNS` runs in milliseconds, and the result."""
     result, times = run(), []
     for _ in range(RUNS):

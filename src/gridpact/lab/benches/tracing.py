@@ -6,27 +6,22 @@ and irradiance vary by bus and hour, so some flows reverse in every daylight hou
 times, because everything runs on one core.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import multiprocessing
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from time import process_time
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.core.errors import invariant
 from gridpact.core.jit import force_path, kernel
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
+from gridpact.core.quantize import FloatArray, IntArray
 from gridpact.energy.carbon import Tracer
 from gridpact.lab.benches.timer import processor_ms
 from gridpact.lab.resource_usage import peak_memory_mb
-
-if TYPE_CHECKING:
-    from gridpact.core.model.carbon import FloatArray, IntArray
 
 SIZES = (100, 1_000, 10_000)
 YEAR_H = 8_760

@@ -3,8 +3,6 @@
 The ratio is comparable between machines; absolute times are not.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from time import perf_counter
 

@@ -1,7 +1,5 @@
 """Baseline of the ledger benchmarks: the signature verification rate of one core."""
 
-from __future__ import annotations
-
 from time import perf_counter
 
 from nacl.bindings import crypto_sign, crypto_sign_BYTES

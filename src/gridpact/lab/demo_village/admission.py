@@ -1,7 +1,5 @@
 """Admission of the village's households, with their meters, price limits and votes."""
 
-from __future__ import annotations
-
 import csv
 from dataclasses import replace
 from datetime import datetime, timedelta

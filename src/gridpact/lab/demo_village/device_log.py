@@ -1,7 +1,5 @@
 """The record of the village's batteries, cars and generators, and the readings that follow."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.members.side_tables import SideTable

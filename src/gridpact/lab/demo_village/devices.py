@@ -1,7 +1,5 @@
 """The village's home automation, which follows battery plans, schedules and spare power."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from datetime import datetime
 from functools import partial

@@ -5,8 +5,6 @@ Their replicas therefore agree on it in this process, with their own keys and lo
 execution. The validators then start from those logs, as they would after a restart.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections import deque
 from contextlib import asynccontextmanager, closing

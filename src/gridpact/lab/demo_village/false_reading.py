@@ -1,7 +1,5 @@
 """The fault in which the office signs a false reading, and the ledger's response to it."""
 
-from __future__ import annotations
-
 import time
 from threading import Event, Lock, Thread
 from typing import TYPE_CHECKING, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """The faults that the demo's guests inject into the partners' validators and the office."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from threading import Lock, Thread

@@ -1,7 +1,5 @@
 """Creation of the folders of the demo's community and of its validators."""
 
-from __future__ import annotations
-
 import time
 from functools import partial
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Plants that burn a fuel, which a preset can give to homes without a solar roof."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 

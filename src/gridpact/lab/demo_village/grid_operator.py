@@ -1,7 +1,5 @@
 """The village's grid operator, whose files the office and the witness import separately."""
 
-from __future__ import annotations
-
 import csv
 import math
 from datetime import date, datetime, timedelta

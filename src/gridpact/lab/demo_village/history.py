@@ -1,9 +1,8 @@
 """The village's past: shared days, invoices and payments, entered after the market has started."""
 
-from __future__ import annotations
-
 import csv
 from datetime import date, datetime, time, timedelta
+from itertools import batched
 from pathlib import Path
 from random import Random
 from time import sleep
@@ -74,8 +73,8 @@ def name_deputy(homes: Mapping[str, Path]) -> None:
 def write_history(folder: Path) -> None:
     """Settle the days before trading began, and invoice and collect the first months."""
     key, days = unlock(folder / KEY), days_between(FIRST_DAY, FORECAST_DAYS[0] - timedelta(days=1))
-    for first in range(0, len(days), DAYS_AT_ONCE):
-        _import_days(folder, days[first : first + DAYS_AT_ONCE], key)
+    for batch in batched(days, DAYS_AT_ONCE):
+        _import_days(folder, batch, key)
     with lock_folder(folder):
         office = Office.open(folder)
         office.write(plan_day_billing(office), key)  # Each import has billed the days before it.

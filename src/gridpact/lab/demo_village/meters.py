@@ -1,7 +1,5 @@
 """The simulated devices with which the village's homes read their meters."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

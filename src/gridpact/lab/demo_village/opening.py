@@ -1,7 +1,5 @@
 """Fast trading of the village's first day and of the next morning, before it goes live."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import AsyncExitStack, nullcontext

@@ -1,7 +1,5 @@
 """The failures of the village's solar plants, which make their owners default on contracts."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The prices of the suppliers that some of the village's homes have chosen."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.members.supplier_prices import SetSupplierPrices

@@ -1,7 +1,5 @@
 """The households of Sonnfeld: SimBench's rural grid with invented names and addresses."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from datetime import date, timedelta

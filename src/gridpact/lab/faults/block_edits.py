@@ -1,7 +1,5 @@
 """Edits of a stored block behind its validator's back, as a dishonest administrator would make."""
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 from typing import TYPE_CHECKING, NamedTuple

@@ -5,8 +5,6 @@ response. After a rejection it signs a new transaction with the same nonce, beca
 must never appear on the ledger.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from dataclasses import dataclass
@@ -121,7 +119,7 @@ class FaultClient:
                         value = party.nonce if isinstance(party, Party) else 0
                     else:
                         value = (await engine.query(party_key(self._member))).record.height
-            except (TimeoutError, GridpactError):
+            except TimeoutError, GridpactError:
                 await self._disconnect()
                 continue
             self._history.reads.append(Read(self._number, sender, value, began_us, _now_us()))

@@ -5,8 +5,6 @@ The clock offset is stored in a file in the validator's folder and is read on ev
 time of a machine.
 """
 
-from __future__ import annotations
-
 import runpy
 import sys
 import time

@@ -1,7 +1,5 @@
 """A client that advances billing days, so that voting weights change under faults."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Equivocation of a real validator process, which starts when a file appears in its folder."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Named faults to inject into a network; `FaultNetwork.heal` reverts them afterwards."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ form a second, finer sequence. Both orders are known, so they can be compared ex
 order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf

@@ -6,8 +6,6 @@ must then be in a block with the reported verdict, and the whole chain must pass
 rounds kill the writer while it creates its ledger.
 """
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import sys

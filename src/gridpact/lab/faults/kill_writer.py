@@ -5,8 +5,6 @@ event: `starting` before it touches the folder, `ready` once the engine runs, th
 <verdict>` after each receipt. It runs until it is killed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

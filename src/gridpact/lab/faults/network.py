@@ -1,7 +1,5 @@
 """A network of validator processes with fault injection for links, processes, disks and clocks."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import re

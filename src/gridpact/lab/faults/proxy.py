@@ -6,8 +6,6 @@ describes the injected faults. As in TCP, bytes within a connection are never dr
 loss appears as a reset or a stalled connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct
@@ -110,7 +108,7 @@ class Relay:
             await asyncio.wait(deliveries, return_when=asyncio.FIRST_COMPLETED)
             for end in ends:
                 end.close()
-        except (OSError, asyncio.CancelledError):
+        except OSError, asyncio.CancelledError:
             for end in ends:
                 _reset(end)
         finally:

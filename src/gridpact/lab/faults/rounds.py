@@ -6,8 +6,6 @@ is then checked against every ledger. After several rounds the network is stoppe
 audited, and a new network is started.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import shutil

@@ -5,8 +5,6 @@ determines whether it is harmful. A slightly wrong dual still proves the optimal
 slightly costlier plan is still within it; such corruptions are accepted and counted separately.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from random import Random

@@ -1,7 +1,5 @@
 """Type-agnostic corruptions of MessagePack encodings, which every decoder must reject."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -7,8 +7,6 @@ raise, regress the term or commit index, or exceed the stated limits. The same s
 produce the same bytes, so a mutant's number reproduces it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

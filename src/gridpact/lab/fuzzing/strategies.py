@@ -3,11 +3,9 @@
 Fields and limits are read from the types, so a new type needs no change here.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import hypothesis
 import msgspec
@@ -17,7 +15,6 @@ from msgspec import inspect
 from gridpact.core.errors import invariant
 from gridpact.core.units import INT64_MAX, INT64_MIN
 
-Drawn = TypeVar("Drawn")
 Plain = Any
 """Result of untyped MessagePack decoding: numbers, bytes, strings and lists of them."""
 
@@ -33,7 +30,7 @@ EDGES = (0, 1, 2, 127, 128, 2**31 - 1, 2**31, 2**32, 2**62, 2**62 + 1, INT64_MAX
 pack = msgspec.msgpack.encode
 
 
-def examples(strategy: st.SearchStrategy[Drawn], count: int, seed: int) -> list[Drawn]:
+def examples[Drawn](strategy: st.SearchStrategy[Drawn], count: int, seed: int) -> list[Drawn]:
     """Draw `count` values; the same seed draws the same ones."""
     drawn: list[Drawn] = []
 

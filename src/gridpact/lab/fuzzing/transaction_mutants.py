@@ -4,8 +4,6 @@ Hypothesis draws the well-formed ones from the types in the table of transaction
 kind needs no change here.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ a faulty proposer had committed it. Both paths must give the same verdicts and t
 same seed and count produce the same bytes, so a mutant's number reproduces it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

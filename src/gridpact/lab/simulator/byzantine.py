@@ -4,11 +4,9 @@ Raft tolerates only crashes, so the effects of Byzantine replicas on it are repo
 fault model. The wrappers are protocol-agnostic; a caller-supplied function changes the messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -19,7 +17,6 @@ from gridpact.consensus.state_machine import Effect, Event, Replica, Send
 from gridpact.lab.simulator.faults import Action
 from gridpact.lab.simulator.schedule import KEYS_NAME, SEATS_NAME, TOLERATES_BYZANTINE, Plan
 
-Message = TypeVar("Message")
 MessageFilter = Callable[[Send], Iterable[Send]]
 """Maps one outgoing message to the messages that are sent instead."""
 
@@ -59,7 +56,7 @@ def only_to(peers: Collection[str]) -> MessageFilter:
     return lambda send: (send,) if send.peer in peers else ()
 
 
-def equivocate(
+def equivocate[Message](
     framing: Framing[Message],
     grammar: object,
     peers: Collection[str],

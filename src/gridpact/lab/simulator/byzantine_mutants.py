@@ -1,7 +1,5 @@
 """Mutants of PBFT and related protocols with one bug each; see `mutants`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 import msgspec

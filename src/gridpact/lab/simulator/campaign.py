@@ -1,7 +1,5 @@
 """Simulation campaigns: run many seeds in parallel, shrink failures and give replay commands."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import as_completed
 from dataclasses import dataclass, field, replace

@@ -5,8 +5,6 @@ them. After a rejection or timeout, a client sends a new request to another host
 timed-out request remains unknown.
 """
 
-from __future__ import annotations
-
 from gridpact.consensus.state_machine import Decide, Propose, ReadReady, ReadRequest, Refused
 from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.host import Host, Violation

@@ -3,8 +3,6 @@
 Protocols with further invariants, for example on their log records, subclass `DecisionChecker`.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Simulated disk on which a crash may leave any prefix of the write in progress."""
 
-from __future__ import annotations
-
 from itertools import accumulate
 
 HEAD_BYTES = 8

@@ -3,8 +3,6 @@
 A schedule lists its actions individually, so that a failing one can be shrunk.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """A simulated machine, and the error that invariant checkers raise about it."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from typing import Any

@@ -4,8 +4,6 @@ A run ends idle, because a request would wake its host and so hide a deadlock. A
 member must know a leader again before the next request is sent.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 from typing import Any

@@ -4,8 +4,6 @@ They are unforgeable by construction and ten times as fast as Ed25519. The proto
 with real signatures.
 """
 
-from __future__ import annotations
-
 import hashlib
 
 SIGNATURE_BYTES = 64

@@ -5,8 +5,6 @@ known: by height, with reads after the write that they observed. The check is th
 needs no search: an operation that ended before another began must not be ordered after it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf

@@ -3,8 +3,6 @@
 They show that each checker is able to fail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Simulated links between replicas: latency models, loss, duplication and partitions."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from math import exp

@@ -1,7 +1,5 @@
 """Our readings of published protocols, with the simulator's subset of `ConsensusProtocol`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from gridpact.consensus.configuration import Configuration

@@ -5,8 +5,6 @@ an earlier term, in the same or an adjacent configuration. More distant configur
 through those between them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from gridpact.lab.simulator.host import Violation

@@ -5,8 +5,6 @@ outside. Its copy of each log holds only terms. It checks for each entry that (i
 determines the payload and the predecessor's term; log matching follows by induction.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field

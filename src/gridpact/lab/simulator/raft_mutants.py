@@ -1,7 +1,5 @@
 """Raft mutants with one bug each; see `mutants`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

@@ -5,8 +5,6 @@ steps follow clock order. The simulator's invariant checker observes the replay,
 held to the same properties as every simulated one.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from bisect import bisect_right

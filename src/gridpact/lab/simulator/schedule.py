@@ -4,8 +4,6 @@ As in swarm testing, each seed enables only a subset of the fault kinds, so that
 concentrate on a few of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from random import Random

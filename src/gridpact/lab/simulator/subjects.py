@@ -1,12 +1,10 @@
 """Adapters that give the simulator the replicas, members and checker of each protocol."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from hashlib import sha256
 from random import Random
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.dpos.agents.protocol import AGENTS
@@ -32,10 +30,9 @@ MakeReplica = Callable[..., Any]
 """Factory of replicas; mutants supply their own."""
 OF_PBFT = {protocol.name: protocol for protocol in (PBFT, IMPROVED, HARDENED, SCORE, AGENTS)}
 """Protocols whose replicas are constructed like those of PBFT, keyed by name."""
-Kind = TypeVar("Kind", bound=type)
 
 
-def with_parts(sound: Kind, **parts: object) -> Kind:
+def with_parts[Kind: type](sound: Kind, **parts: object) -> Kind:
     """Return a subclass with some components replaced, to build a mutant."""
     return cast(Kind, type(sound.__name__, (sound,), parts))
 

@@ -1,7 +1,5 @@
 """A single simulation run: fault period, healing and final checks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
 from random import Random

@@ -5,8 +5,6 @@ exchange only bytes, so the same seed gives the same run. The world knows no pro
 the protocol's `DecisionChecker` observes it and raises violations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from hashlib import sha256
 from heapq import heappop, heappush

@@ -1,7 +1,5 @@
 """Simulated hosts that need time for signatures, and links with fixed random delays."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from itertools import combinations

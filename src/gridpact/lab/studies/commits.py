@@ -1,7 +1,5 @@
 """The election of a leader and the commit of one proposal, in a simulated world without faults."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import cast
 

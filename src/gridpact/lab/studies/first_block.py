@@ -1,7 +1,5 @@
 """The election and the first block of fresh replicas without faults, for any engine."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ Ours: the voters start afresh on each day, and so hold an election. Nothing fail
 passes between rounds, and no result of consensus reaches the ledger.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Study reports: claims, tables and plots, rendered as HTML, JSON and terminal text."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Line and bar charts for studies, in the style of the report's plots."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 This module is independent of the payloads and of the attacks.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

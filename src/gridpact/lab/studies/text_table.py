@@ -1,7 +1,5 @@
 """The layout of a table for a terminal of fixed width."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product, zip_longest
 from textwrap import wrap
@@ -50,7 +48,7 @@ def _format_block(columns: Sequence[_Column]) -> Iterator[str]:
         n == 0 or any(len(c) > WORDS for c in column[1:]) for n, column in enumerate(columns)
     ]
     for number, row in enumerate(zip(*columns, strict=True)):
-        for parts in zip_longest(*map(_wrap_cell, row, widths), fillvalue=""):
+        for parts in zip_longest(*map(_wrap_cell, row, widths, strict=True), fillvalue=""):
             cells = zip(parts, widths, is_text, strict=True)
             yield _GAP.join(p.ljust(w) if left else p.rjust(w) for p, w, left in cells).rstrip()
         if number == 0:

@@ -1,7 +1,5 @@
 """Account closure: removing a member's state and identifying its transactions."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.codec import Wire

@@ -4,8 +4,6 @@ The ledger only records both. Each validator erases its own files (`node/privacy
 confirmation is its signed statement that it has done so.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.codec import Name, Natural, Wire

@@ -1,7 +1,5 @@
 """Suspension of a member's lost or stolen key by the operator, without waiting for a barrier."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from gridpact.core.codec import Name, Wire

@@ -6,8 +6,6 @@ member can object by rotating its key. A suspended key cannot object, so with se
 the delay does not run during a suspension.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.codec import Name, Natural, PublicKey, Wire

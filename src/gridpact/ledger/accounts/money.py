@@ -1,7 +1,5 @@
 """Deposits and payouts attested by the operator, and withdrawals by members."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Natural, Wire
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel import (

@@ -5,8 +5,6 @@ Each transaction type has three functions. The handler validates the transaction
 that effect. Auditors replay only `enter_...` once payloads have been erased.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.model import AccountMode, Meter, Metering, Party, Role, Verdict

@@ -6,8 +6,6 @@ last day was counted, so that certificates are retired first. Each step counts a
 days again; allowances that a member has sold stay sold if corrected readings lower its allocation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import cast
 

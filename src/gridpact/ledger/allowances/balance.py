@@ -1,7 +1,5 @@
 """Conservation invariants of allowances, checked from the state alone at every barrier."""
 
-from __future__ import annotations
-
 from msgspec.structs import asdict
 
 from gridpact.core.codec import plus

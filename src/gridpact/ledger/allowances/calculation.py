@@ -1,7 +1,5 @@
 """Pure calculation of a cycle's allocations, obligations, fines and banking."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Until a cycle closes, it counts the corrected days. The close records each membe
 `refunds` books what later corrections make of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 Both accrue by the day, so a member that joins or leaves within a cycle has its own days only.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 from typing import NamedTuple

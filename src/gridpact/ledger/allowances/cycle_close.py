@@ -4,8 +4,6 @@ Source: [XIONG23], section 4.2.5, in which a member that exceeds its quota must 
 Ours: the treatment of members that do not, and of unused allowances.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

@@ -4,8 +4,6 @@ The statements are on the ledger, so every replica computes the sums itself. Onl
 are all final count, because carbon can be allocated until then.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable, Iterator
 from datetime import date

@@ -4,8 +4,6 @@ They are booked on a market day like trades of goods. They pay for no supply, so
 are penalties.
 """
 
-from __future__ import annotations
-
 from gridpact.core.model import Side
 from gridpact.core.units import NANO_PER_MICRO, floor_divide
 from gridpact.ledger.days.goods import BookingDay, GoodsSum, add_to_goods_day

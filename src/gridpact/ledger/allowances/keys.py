@@ -1,7 +1,5 @@
 """State keys and namespaces of the allowance registry."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.codec import plus

@@ -1,7 +1,5 @@
 """The calendar of a real market's scheme: its terms by day, its cycles and the step that is due."""
 
-from __future__ import annotations
-
 from calendar import monthrange
 from datetime import date, timedelta
 from enum import Enum

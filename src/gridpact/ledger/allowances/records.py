@@ -1,7 +1,5 @@
 """Storage of members' records of cycles, from which corrections compute a closed cycle again."""
 
-from __future__ import annotations
-
 from typing import cast
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ The market fund is the other side of every difference. So it takes a member's pl
 that are taken back: the other party has surrendered what it bought, and cannot trade again.
 """
 
-from __future__ import annotations
-
 from typing import cast
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ A changed membership changes everything, as if it had been entered in time. Corr
 lower fines, because the member can no longer buy what they show to be missing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 

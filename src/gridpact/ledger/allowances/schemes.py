@@ -1,7 +1,5 @@
 """Allowance schemes: setting the policy, opening cycles and allocating the budget."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

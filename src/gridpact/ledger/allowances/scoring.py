@@ -1,7 +1,5 @@
 """The carbon component of members' scores."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.units import floor_divide

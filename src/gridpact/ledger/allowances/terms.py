@@ -3,8 +3,6 @@
 One allowance of this scheme permits a gram of CO2.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import Int64, Natural, Wire
 from gridpact.core.model import Side
 from gridpact.ledger.allowances.types import Day, Flag

@@ -1,7 +1,5 @@
 """The transaction types of the allowance registry."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Role
 from gridpact.ledger.allowances import automatic, cycle_close, emissions, schemes, transfers
 from gridpact.ledger.allowances.terms import AUTOMATIC_SINCE

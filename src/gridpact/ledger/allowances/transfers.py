@@ -1,7 +1,5 @@
 """Surrender, cancellation, transfer and sale of allowances by members."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.codec import plus

@@ -4,8 +4,6 @@ They are stored on the ledger, so their schemas never change once released. `Sch
 a policy as parameters, which cover both emissions trading systems and personal carbon accounts.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import Annotated
 

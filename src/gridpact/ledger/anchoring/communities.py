@@ -7,8 +7,6 @@ community can retract an anchor by itself.
 Source: [SUN23], 3.1. Ours: all of the above; the paper anchors every block.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -1,7 +1,5 @@
 """Verification of signatures by a child chain's validators or by its anchoring party."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -8,8 +8,6 @@ within a phase does not matter.
 Source: [SUN23], 3.1.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

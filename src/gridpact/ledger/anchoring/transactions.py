@@ -7,8 +7,6 @@ deferred to a barrier.
 Source: [SUN23], 3.1. Ours: blocks are anchored in ranges, with a proof of their commit.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from gridpact.core.model import Clock, Phase, Role, Verdict

@@ -1,7 +1,5 @@
 """Transactions and state entries of anchoring. A chain is identified by its genesis hash."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -3,8 +3,6 @@
 A verifier needs one trusted block hash of the parent chain and neither ledger.
 """
 
-from __future__ import annotations
-
 import itertools
 from dataclasses import dataclass
 from typing import Literal

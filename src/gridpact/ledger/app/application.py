@@ -8,8 +8,6 @@ Proposals are the other exception; see `ledger.governance.handlers`.
 A replica starts from genesis or, with `restore`, from a snapshot (`ledger.kernel.snapshots`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import starmap

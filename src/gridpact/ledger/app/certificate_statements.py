@@ -1,7 +1,5 @@
 """A member's statement of certificates: proofs of its daily use in a month, under one block."""
 
-from __future__ import annotations
-
 import re
 from calendar import monthrange
 from typing import Literal, NamedTuple

@@ -3,8 +3,6 @@
 The handlers preserve these sums by construction; auditors verify them independently.
 """
 
-from __future__ import annotations
-
 from functools import cache, partial
 
 from gridpact.core.model import Phase, SlotReadings, SlotState

@@ -1,7 +1,5 @@
 """Registry of the transaction kinds and state entries of a community's days."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Role
 from gridpact.ledger.accounts import member_keys
 from gridpact.ledger.billing import day_bills, ending, invoices

@@ -1,7 +1,5 @@
 """Transaction decoding and stateless validation."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """Execution of a single transaction: its envelope's checks, its nonce and its handler."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Protocol, cast
 

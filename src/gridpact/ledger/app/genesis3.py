@@ -4,8 +4,6 @@ A market is an auction or, if it has bargaining rules, a microgrid market. Chain
 keep version 4 of the rules permanently.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -4,8 +4,6 @@ A market names its mechanism and embeds that mechanism's encoded rules, so addin
 registry never changes this schema.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import asdict
 
 from gridpact.core.codec import (

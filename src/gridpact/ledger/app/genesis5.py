@@ -1,7 +1,5 @@
 """The schema of version 5 genesis files, which add terms, a rehearsal, seats and a predecessor."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.ledger.app import genesis4

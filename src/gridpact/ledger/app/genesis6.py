@@ -1,7 +1,5 @@
 """The schema of version 6 genesis files, which add the policy of a community that has moved."""
 
-from __future__ import annotations
-
 from msgspec.structs import asdict, replace
 
 from gridpact.core.errors import InvariantError

@@ -4,8 +4,6 @@ The table of keys is `docs/reference/ledger-folder.md`. What is hashed is the ca
 the same values, so spaces and key order in the file do not matter.
 """
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from typing import Annotated, Any, get_args, get_origin

@@ -1,7 +1,5 @@
 """Decoding of proved state values into bills, accounts and slots."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

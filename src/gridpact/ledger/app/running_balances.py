@@ -1,7 +1,5 @@
 """The conservation checks of an audit, at a cost that follows the changes and not the state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from gridpact.core.model import Phase, SlotCarbon, SlotState

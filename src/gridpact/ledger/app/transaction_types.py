@@ -1,7 +1,5 @@
 """The central table of transaction types and state namespaces."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from gridpact.core.errors import invariant

@@ -5,8 +5,6 @@ gate closure. Both kinds run late at a barrier, so the entries against which oth
 transactions were validated are still in the state when those run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import date
 from math import gcd

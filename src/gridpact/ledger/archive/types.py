@@ -1,7 +1,5 @@
 """Transactions of archiving, and the namespaces whose entries they move."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Name, Natural, Wire
 from gridpact.ledger.days.types import GRID_PRICES, Day
 

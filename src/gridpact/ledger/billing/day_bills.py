@@ -4,8 +4,6 @@ The slots have already posted their amounts and put them on daily bills. `BILL_D
 onto the period's bills, and posts only the amounts by which later readings change them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

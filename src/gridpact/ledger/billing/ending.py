@@ -1,7 +1,5 @@
 """The end of a day's correction period, at which its members' records leave the state."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.model import Verdict

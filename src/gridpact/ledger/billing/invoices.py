@@ -1,7 +1,5 @@
 """Issue invoices and credit notes with gapless numbers and totals that match the bill."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Bill, BillLine, LineKind, SlotTariff, Verdict
 from gridpact.ledger.days.closure import is_bill_closed
 from gridpact.ledger.days.memberships import keeps_days

@@ -6,8 +6,6 @@ windows or a member's own prices, the day therefore has a line for each price, s
 reference, so savings stay exact after corrections. Both kinds of price need rules 10.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """The summary lines of a member's trading day on the bill of a period."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import repeat
 

@@ -9,8 +9,6 @@ Each member's part is personal data and is sent in its own transaction; the slot
 activate the parts are public. Both are deferred to a barrier, where the parts apply first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from operator import attrgetter

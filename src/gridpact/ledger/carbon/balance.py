@@ -1,7 +1,5 @@
 """Carbon conservation invariants, checked from the state alone at every barrier."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 

@@ -1,7 +1,5 @@
 """The days whose carbon and certificates are fixed, so that their inputs can no longer change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from gridpact.core.model import Phase, SlotCarbon, SlotState

@@ -4,8 +4,6 @@ The ledger has no grid model, so it mixes each slot's carbon on a single bus, on
 that were allocated and once by the corrected ones. A member's figure changes by the difference.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import msgspec

@@ -3,8 +3,6 @@
 Retirements, allowances and documents read it long after the day, when its terms may be gone.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import Natural, Quantity, Wire
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.rules.genesis import Market

@@ -1,7 +1,5 @@
 """The emission factors that hold on a day: the grid's, the imports' and each member's."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from gridpact.ledger.carbon.intensities import get_intensities

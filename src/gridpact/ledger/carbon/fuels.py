@@ -1,7 +1,5 @@
 """The fuel of a member's plant, which gives its output an emission factor and no certificates."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Name, Natural, Wire
 from gridpact.core.model import Verdict
 from gridpact.ledger.carbon.closed_days import is_day_closed

@@ -1,7 +1,5 @@
 """The carbon intensities of a day's imports, which the office signs from a published series."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -1,7 +1,5 @@
 """The market-based factors of slots that are being allocated, and their entry in a day's record."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -6,8 +6,6 @@ operator's result alone is not trusted: a slot counts only when so many validato
 least one of them is correct.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Annotated

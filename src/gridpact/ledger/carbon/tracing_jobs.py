@@ -9,8 +9,6 @@ or compare results. They ensure that a judgement is never revised.
 Source: [SUN23], sections 3.1 and 4.3.
 """
 
-from __future__ import annotations
-
 from itertools import chain
 
 from msgspec.structs import replace

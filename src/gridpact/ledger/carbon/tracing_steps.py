@@ -11,8 +11,6 @@ Source: [SUN23], section 4.3. Ours: the deadlines; a provider that is blackliste
 comes counts as absent; a grid operator that fails to judge pays every provider that responded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Audit checks that every certified Wh is accounted for exactly once."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from itertools import chain, pairwise

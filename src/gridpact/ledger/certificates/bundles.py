@@ -1,7 +1,5 @@
 """Splitting and merging of certificate bundles, as pure arithmetic on serial number ranges."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import zip_longest
 

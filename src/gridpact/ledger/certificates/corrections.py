@@ -4,8 +4,6 @@ Settlements between members are unchanged. The difference is settled between the
 the grid at the slot's tariff, on a credit note.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ They measure local generation, charging and discharging. Settlement ignores them
 meter at the grid connection.
 """
 
-from __future__ import annotations
-
 from gridpact.core.model import Phase, Reading, SlotReadings, SlotState, Verdict
 from gridpact.core.model.certificates import Device
 from gridpact.ledger.certificates.keys import DEVICE_READINGS, device_key

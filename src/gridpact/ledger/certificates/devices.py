@@ -1,7 +1,5 @@
 """Device registration, which ensures that each meter register counts for at most one device."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from msgspec.structs import replace

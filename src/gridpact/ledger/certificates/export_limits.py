@@ -1,7 +1,5 @@
 """Output above a connection's export limit, which earns no certificates from rules 8."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from gridpact.core.model import Side

@@ -1,7 +1,5 @@
 """Export of a member's held and retired certificates, one row per device and slot."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """The transaction types of the certificate registry."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Role
 from gridpact.ledger.certificates import (
     corrections,

@@ -1,7 +1,5 @@
 """Certificate holdings: locking, expiry checks and transfers between members."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

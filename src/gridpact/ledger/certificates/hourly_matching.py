@@ -1,7 +1,5 @@
 """Hourly matching score: the share of consumption covered by certificates of the same slot."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 

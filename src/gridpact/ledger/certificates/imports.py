@@ -1,7 +1,5 @@
 """Detection of energy that an external registry has certified and the issuer must report."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ short of a whole certificate is carried forward per device, never pooled across 
 from a correction is offset first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from operator import gt
 from typing import NamedTuple
@@ -236,7 +234,7 @@ def _device_output(
             output_wh, capacity_wh, readings.certified_wh, readings.elsewhere_wh, strict=True
         )
     ]
-    beyond = any(map(gt, output_wh, capacity_wh))
+    beyond = any(map(gt, output_wh, capacity_wh, strict=True))
     if device.terms.technology != STORAGE:
         return PendingOutput(owner, name, device, readings, free_wh, 0, beyond)
     if is_closed(device, day):

@@ -1,7 +1,5 @@
 """State keys of certificates."""
 
-from __future__ import annotations
-
 from gridpact.core.model import SlotReadings
 from gridpact.core.model.certificates import (
     DailyUse,

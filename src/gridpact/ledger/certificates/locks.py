@@ -1,7 +1,5 @@
 """Locking, unlocking and expiry of certificates."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.model import Verdict

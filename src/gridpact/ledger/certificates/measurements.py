@@ -4,8 +4,6 @@ Readings are archived when a slot becomes final. In a market with a certificate 
 are retained as one list per register and day.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import cast
 

@@ -7,8 +7,6 @@ month, since a household plant takes weeks to produce 1 MWh. Each certificate be
 Certificates on offer are locked: their owner can neither retire nor transfer them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 A certificate counts for its holder, even while locked, or for the member that retired it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Records of a plant's day in a real market, which corrected readings would otherwise erase."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import date, timedelta
 from itertools import zip_longest

@@ -1,7 +1,5 @@
 """Premium payments at issuance, booked on credit notes because the bills are already issued."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ member pays for certificates that it would have received anyway or gives any up 
 own premium, so all are at least as well off as without premiums.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Members that share energy, or trade it anonymously, do not choose their seller. 
 order would give all certificates to the first buyers.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple

@@ -8,8 +8,6 @@ Certificates of a megawatt-hour cover other days and belong to no buyer of energ
 withdrawn from the producer, as in `withdrawal`, and what is missing is issued.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from msgspec.structs import replace

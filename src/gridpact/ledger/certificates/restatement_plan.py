@@ -1,7 +1,5 @@
 """The comparison of a day's certificates with its latest readings, which `restatement` acts on."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ A retirement needs both certificates, which leave the holding permanently, and m
 that no earlier retirement covers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -6,8 +6,6 @@ stores the numbers of its parts. The recipient of every Wh is thus fixed at that
 market, and issuing for devices together or separately gives the same result.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The certificate component of members' scores."""
 
-from __future__ import annotations
-
 from gridpact.core.model.certificates import Zone
 from gridpact.ledger.certificates.holdings import is_expired
 from gridpact.ledger.certificates.own_generation import own_counts, put_own

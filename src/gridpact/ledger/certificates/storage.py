@@ -4,8 +4,6 @@ Days are closed in order, and slots are processed chronologically, because charg
 back output of the night before. The remaining energy carries over to the next day.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 They exist only in a real market, and only until the day of production ends.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Transaction bodies and payloads of the certificate registry. Amounts are in private payloads."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

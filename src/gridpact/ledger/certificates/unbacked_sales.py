@@ -4,8 +4,6 @@ A correction cannot withdraw such a certificate from its buyer, so it leaves a d
 output repays. A producer that has left has no later output, and returns the money instead.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """A member's daily usage statement: consumption, retired certificates and market-based carbon."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.core.model.certificates import DailyUse, UseLine

@@ -4,8 +4,6 @@ Only certificates that the producer still holds are withdrawn; sales and retirem
 shortfall becomes a deficit of the device, which its next issuance offsets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import zip_longest
 

@@ -1,7 +1,5 @@
 """Public daily totals of a zone, from which the residual mix is derived."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.core.codec import plus

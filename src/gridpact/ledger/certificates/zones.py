@@ -1,7 +1,5 @@
 """Opening and lookup of certificate zones."""
 
-from __future__ import annotations
-
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Party, Role, Verdict
 from gridpact.core.model.certificates import Scheme, Zone

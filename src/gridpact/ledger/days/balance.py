@@ -1,7 +1,5 @@
 """The audit's check that a billed day of a real market balances, computed from the state alone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from gridpact.core.model import LineKind

@@ -4,8 +4,6 @@ A check names the readings by their hash. Any change of the values, the quality 
 member's metering points therefore ends a confirmation and a release.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import IntEnum
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Whether a day can still be corrected, and whether a bill still takes lines."""
 
-from __future__ import annotations
-
 from gridpact.ledger.days.types import CommunityDay, Issued, day_key, issued_key
 from gridpact.ledger.kernel.archive import Archive, archive_key
 from gridpact.ledger.rules.archived_days import is_day_archived

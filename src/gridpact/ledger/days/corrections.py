@@ -1,7 +1,5 @@
 """Reallocation of a final day's energy by the latest readings, at the prices of its settlement."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from types import MappingProxyType

@@ -1,7 +1,5 @@
 """Readings per slot, derived from the grid operator's daily files that the office has imported."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date, timedelta
 from itertools import pairwise, starmap
@@ -119,4 +117,4 @@ def sum_points(
                 qualities[index] = Quality.ESTIMATED
     imports_wh = sum_registers([point.taken_wh for point in points])
     exports_wh = sum_registers([point.given_wh for point in points])
-    return list(map(SlotReading, qualities, imports_wh, exports_wh))
+    return list(map(SlotReading, qualities, imports_wh, exports_wh, strict=True))

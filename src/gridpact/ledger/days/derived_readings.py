@@ -4,8 +4,6 @@ The nodes' duty sends exactly these batches, and a ledger that separates duties 
 from a duty key. So every billed value was signed by the office or by a meter, or is zero.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 from typing import NamedTuple, cast

@@ -4,8 +4,6 @@ An early estimate ranks below any reading of the device. The office's file could
 takes the place of the remaining estimates only at the deadline.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from gridpact.core.model import Quality, SlotCarbon

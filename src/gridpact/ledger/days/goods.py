@@ -4,8 +4,6 @@ A trade belongs to the day on which it is matched, because that is its date of s
 posted at once, like that of a settled slot.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.core.codec import Name, Natural, Wire

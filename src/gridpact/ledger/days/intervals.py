@@ -1,7 +1,5 @@
 """The energy that counts for a member in a slot, given its membership and its daily readings."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """An index of a market's memberships, by which a change is checked without reading all others."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable
 from itertools import accumulate

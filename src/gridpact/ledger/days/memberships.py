@@ -1,7 +1,5 @@
 """Dated memberships, which assign each metering point to one member per day."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Verdict
 from gridpact.ledger.days.membership_index import MembershipIndex
 from gridpact.ledger.days.types import Membership, SetMembership, membership_key, midnight_s

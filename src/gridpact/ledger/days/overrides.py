@@ -1,7 +1,5 @@
 """The office's decision that a member's imported readings of a day replace those of its devices."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import PositiveQuantity, Quantity, Wire
 from gridpact.ledger.days.types import ReportDay
 from gridpact.ledger.rules.terms import StateReader

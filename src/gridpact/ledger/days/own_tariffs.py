@@ -4,8 +4,6 @@ A supplier bills only the energy that the grid operator did not allocate. If a m
 an allocation, nobody would pay for that energy.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import Natural, Wire
 from gridpact.core.model import SlotTariff
 from gridpact.ledger.days.intervals import DayReadings

@@ -1,7 +1,5 @@
 """A final slot's trades by the latest readings and memberships, each with its own counterparty."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A slot's contracts are archived when it becomes final. These records keep what i
 from them, until the day ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from gridpact.core.codec import Int64, Name, Natural, Wire

@@ -5,8 +5,6 @@ gets a penalty for a day that once looked fulfilled. A contract is void if one o
 out not to have been a member on that day.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 

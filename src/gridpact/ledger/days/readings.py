@@ -1,7 +1,5 @@
 """Transactions that report the readings of a member's whole day."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Verdict
 from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.memberships import keeps_days

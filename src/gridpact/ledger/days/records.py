@@ -1,16 +1,14 @@
 """Reading and comparing the members' records of a day."""
 
-from __future__ import annotations
-
 import msgspec
 
-from gridpact.core.codec import WireType
+from gridpact.core.codec import Wire
 from gridpact.core.model import BillLine
 from gridpact.ledger.days.types import MemberDay
 from gridpact.ledger.kernel import Draft, owner_of
 
 
-def read_by_member(
+def read_by_member[WireType: Wire](
     draft: Draft, what: str, market: str, day: str, wire_type: type[WireType]
 ) -> dict[str, WireType]:
     """Return a day's state entries of one type, by member."""

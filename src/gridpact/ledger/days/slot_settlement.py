@@ -5,8 +5,6 @@ the result is kept by member and day, so that the day can be billed and correcte
 market with `CommunityRules` gets the same bill lines, but keeps no such days.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Mapping
@@ -14,7 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from operator import attrgetter
 from types import MappingProxyType
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import msgspec
 
@@ -76,8 +74,7 @@ from gridpact.ledger.settlement.sharing import exchange_lines, exchanged_wh, sha
 
 BILLED_BY_OTHERS = (LineKind.GRID_IMPORT, LineKind.GRID_EXPORT, LineKind.NETWORK_FEE)
 """Line kinds that a member's own supplier and the grid operator bill."""
-_Result = TypeVar("_Result")
-_SlotFunction = Callable[[Draft, Market, int, SlotState], _Result]
+type _SlotFunction[Result] = Callable[[Draft, Market, int, SlotState], Result]
 
 
 class _Settlement(NamedTuple):
@@ -347,12 +344,12 @@ def _share_remainder(
     return Division(lines, trades.contracted_wh, price), records
 
 
-def _choose(
-    real: _SlotFunction[_Result], simulated: _SlotFunction[_Result], other: _SlotFunction[_Result]
-) -> _SlotFunction[_Result]:
+def _choose[Result](
+    real: _SlotFunction[Result], simulated: _SlotFunction[Result], other: _SlotFunction[Result]
+) -> _SlotFunction[Result]:
     """Return a function that calls `real` under terms, and `simulated` under `CommunityRules`."""
 
-    def call(draft: Draft, market: Market, start_s: int, slot: SlotState) -> _Result:
+    def call(draft: Draft, market: Market, start_s: int, slot: SlotState) -> Result:
         if has_terms(draft, market.market, start_s):
             return real(draft, market, start_s, slot)
         chosen = other if market.community_rules is None else simulated
@@ -413,17 +410,20 @@ def _store(draft: Draft, market: str, start_s: int, day: DayReadings, result: _S
             draft.put(key, traded, added=record)
 
 
-_Record = TypeVar("_Record", SlotPrice, TradedSlot, PairedSlot)
 _START: Callable[[SlotPrice | TradedSlot | PairedSlot], int] = attrgetter("start_s")
 
 
-def _find(records: list[_Record], start_s: int) -> _Record | None:
+def _find[Record: (SlotPrice, TradedSlot, PairedSlot)](
+    records: list[Record], start_s: int
+) -> Record | None:
     """Return the record of the slot at `start_s` from a list sorted by start, or None."""
     index = bisect_left(records, start_s, key=_START)
     return records[index] if index < len(records) and records[index].start_s == start_s else None
 
 
-def _insert(records: list[_Record], new: _Record) -> list[_Record]:
+def _insert[Record: (SlotPrice, TradedSlot, PairedSlot)](
+    records: list[Record], new: Record
+) -> list[Record]:
     updated = records.copy()
     first = bisect_left(records, new.start_s, key=_START)
     updated[first : bisect_right(records, new.start_s, key=_START)] = [new]

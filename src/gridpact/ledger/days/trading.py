@@ -1,7 +1,5 @@
 """The records of a real market's day that outlive its slots, for billing and corrections."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.core.codec import Int64, Name, Natural, Wire

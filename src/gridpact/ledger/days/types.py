@@ -1,7 +1,5 @@
 """Transactions and state of a community that settles whole days."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Annotated
 

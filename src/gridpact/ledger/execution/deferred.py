@@ -4,8 +4,6 @@ They apply by the rank of their type, then `KindRule.priority`, sender and nonce
 block confers no advantage, so transactions of different senders commute within a phase.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from gridpact.core.codec import CodecError, decode

@@ -6,8 +6,6 @@ restriction follows the seat and not the roles. It therefore holds from the bloc
 rules, and no role that a proposal grants can lift it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ A barrier applies all deferred transactions (`deferred.apply_claims`) and increm
 number. Phases are numbered consecutively across all markets, so barriers are totally ordered.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import encode
 from gridpact.core.model import (
     Clock,

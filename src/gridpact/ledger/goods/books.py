@@ -1,7 +1,5 @@
 """The stored orders for goods, and the public list of the books that need a matching."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Matching of the order books for goods at a uniform price, within the members' limits."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The interface between a registry of instruments and the order book."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 

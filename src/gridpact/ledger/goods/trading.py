@@ -4,8 +4,6 @@ An offer locks units and a bid escrows money, so every match can be settled. A m
 orders on only one side of a good, which prevents it from setting the price by wash trading.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from msgspec.structs import replace

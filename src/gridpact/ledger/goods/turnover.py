@@ -9,8 +9,6 @@ makes an invoice wait for an approval. It does not fall below the default, becau
 approve a trade.
 """
 
-from __future__ import annotations
-
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.goods.books import turnover_key
 from gridpact.ledger.goods.types import Turnover

@@ -3,8 +3,6 @@
 They are stored on the ledger, so their schemas never change once released.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -1,7 +1,5 @@
 """Proposals by which a parent chain admits, changes or expels a community."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from gridpact.core.model import Party, Verdict

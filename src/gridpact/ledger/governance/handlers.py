@@ -4,8 +4,6 @@ Unlike other changes to parties, these take effect at once and depend on the hea
 needs an operator, and the validators must be able to replace an operator that is lost or hostile.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Proposals on the witness and on the community's VAT status, and the first VAT status."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Role, Verdict
 from gridpact.ledger.governance.types import list_proposals
 from gridpact.ledger.governance.validation import Obstacle

@@ -1,7 +1,5 @@
 """Whether a change of the office's policy can take effect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from gridpact.core.model import Party, Verdict

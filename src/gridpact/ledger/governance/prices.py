@@ -1,7 +1,5 @@
 """Proposals on the prices of shared days, and a community's first prices."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import astuple

@@ -3,8 +3,6 @@
 Execution never runs these checks, so the state is the same on every release and engine.
 """
 
-from __future__ import annotations
-
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.model import Party, Role, Verdict
 from gridpact.ledger.governance.types import Propose

@@ -1,7 +1,5 @@
 """The transactions of governance, and the proposals that they leave in the state."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import Annotated, Literal
 

@@ -1,7 +1,5 @@
 """Whether a proposal can take effect. Handlers, duties and commands share these checks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 

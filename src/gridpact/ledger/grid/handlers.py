@@ -4,8 +4,6 @@ Replicas cannot repeat a power flow. They bound the grid operator instead: a lim
 day opens, comes once, and is never below the guaranteed power.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from typing import Annotated

@@ -5,8 +5,6 @@ holds its frontier, and the store holds the entries. A leaf needs only the commi
 one member's values leaves the proofs of all others intact.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.codec import Hash, Natural, Wire, sha256

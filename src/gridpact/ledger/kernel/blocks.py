@@ -4,8 +4,6 @@ Consensus commits a `Proposal` before it is executed. Execution yields a `Record
 next proposal contains, so committing height H+1 certifies the record of height H.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Annotated
 

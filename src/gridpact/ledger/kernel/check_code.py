@@ -1,7 +1,5 @@
 """Check codes printed on invoices: a block hash prefix short enough to compare by eye."""
 
-from __future__ import annotations
-
 import re
 
 from gridpact.core.errors import InputError, Problem

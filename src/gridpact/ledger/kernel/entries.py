@@ -4,20 +4,17 @@ A market's delivered days wait for their readings for weeks. Decoded, they would
 their encoded size. Packing changes no value, salt or root, so replicas may pack at different times.
 """
 
-from __future__ import annotations
-
 import sys
 from array import array
 from bisect import bisect_left
 from collections.abc import Container, Iterable, Iterator, Mapping, MutableMapping
-from typing import TypeVar, overload
+from typing import overload
 
 from gridpact.core.codec import Wire, decode
 from gridpact.ledger.kernel.namespaces import Entry, Namespace, of_slot
 
 DECODED_BYTES_MAX = 2**20
 """Encoded bytes that are written between two rounds of packing, and that reads may keep decoded."""
-_Default = TypeVar("_Default")
 
 
 class _Pack:
@@ -103,7 +100,7 @@ class Entries(MutableMapping[str, Entry]):
     @overload
     def get(self, key: str, /) -> Entry | None: ...
     @overload
-    def get(self, key: str, /, default: Entry | _Default) -> Entry | _Default: ...
+    def get[Default](self, key: str, /, default: Entry | Default) -> Entry | Default: ...
     def get(self, key: str, /, default: object = None) -> object:
         """Return the entry under a key, or the default."""
         entry = self._decoded.get(key)

@@ -5,8 +5,6 @@ transaction. After the retention period the payload can be erased, and the envel
 agreement.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Annotated
 
@@ -14,17 +12,7 @@ import msgspec
 from msgspec import Meta
 from nacl.bindings import crypto_sign, crypto_sign_BYTES
 
-from gridpact.core.codec import (
-    CodecError,
-    Name,
-    Natural,
-    Wire,
-    WireType,
-    decode,
-    encode,
-    sha256,
-    tagged_hash,
-)
+from gridpact.core.codec import CodecError, Name, Natural, Wire, decode, encode, sha256, tagged_hash
 
 ENVELOPE_VERSION = 1
 SALT_BYTES = 32
@@ -92,7 +80,7 @@ def sealed_payload(salt: bytes, payload: Wire) -> bytes:
     return salt + encode(payload)
 
 
-def open_payload(kind: type[WireType], sealed: bytes) -> WireType:
+def open_payload[WireType: Wire](kind: type[WireType], sealed: bytes) -> WireType:
     """Decode a sealed payload.
 
     Raises:

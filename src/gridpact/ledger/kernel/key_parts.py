@@ -1,7 +1,5 @@
 """Typed parts of state keys, so that readers of the state need not know how a key is spelled."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """State without salts or commitments, for runs that need the values but no proofs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from gridpact.core.codec import Wire

@@ -1,15 +1,13 @@
 """Namespaces of state keys, and the entries that are stored under them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
+from hashlib import sha256
 
 import msgspec
 
 from gridpact.core.codec import Wire
-from gridpact.ledger.kernel.hashing import sha256
 
 
 class Privacy(Enum):

@@ -4,8 +4,6 @@ A proof contains the block record, the Merkle path from its root to one leaf, an
 that leaf. All of it is untrusted until it has been verified against the block hash.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

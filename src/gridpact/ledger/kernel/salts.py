@@ -1,11 +1,8 @@
 """The keyed hash from which the salts of a member's entries are derived."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
-
-from gridpact.ledger.kernel.hashing import sha256
+from hashlib import sha256
 
 
 @lru_cache(maxsize=2**14)

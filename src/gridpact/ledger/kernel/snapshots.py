@@ -8,8 +8,6 @@ The structs define the file. `node.storage` writes and reads it row by row, and 
 whole.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Annotated
 

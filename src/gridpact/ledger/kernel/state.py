@@ -5,28 +5,17 @@ are salted, so that the tree can be published and an erased value cannot be reco
 Apart from accounts and secrets, the kernel does not interpret values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from hashlib import sha256
 from typing import ClassVar
 
 import msgspec
 
-from gridpact.core.codec import (
-    CodecError,
-    Hash,
-    Int64,
-    Natural,
-    Wire,
-    WireType,
-    encode,
-    encode_small,
-)
+from gridpact.core.codec import CodecError, Hash, Int64, Natural, Wire, encode, encode_small
 from gridpact.core.errors import InvariantError
 from gridpact.core.units import INT64_MAX, INT64_MIN
 from gridpact.ledger.kernel.archive import ArchivedEntry, archive_leaf
 from gridpact.ledger.kernel.entries import Entries
-from gridpact.ledger.kernel.hashing import sha256
 from gridpact.ledger.kernel.namespaces import Entry as Entry  # noqa: PLC0414
 from gridpact.ledger.kernel.namespaces import Namespace as Namespace  # noqa: PLC0414
 from gridpact.ledger.kernel.namespaces import Privacy as Privacy  # noqa: PLC0414
@@ -208,7 +197,7 @@ class Draft:
             return self.writes[key]
         return self.state.entries.get(key)
 
-    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+    def get[WireType: Wire](self, key: str, wire_type: type[WireType]) -> WireType | None:
         """Return the value under `key`, or None, including staged writes.
 
         Raises:
@@ -224,7 +213,7 @@ class Draft:
             raise InvariantError(f"{key} is a {type(value).__name__}, not a {wire_type.__name__}")
         return value
 
-    def require(self, key: str, wire_type: type[WireType]) -> WireType:
+    def require[WireType: Wire](self, key: str, wire_type: type[WireType]) -> WireType:
         """Return the value under `key`, which must exist.
 
         Raises:

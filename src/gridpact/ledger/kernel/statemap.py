@@ -16,12 +16,11 @@ In memory, a subtree with few keys is one byte string, and its inner nodes are h
 Source: [JMT21], the shape. Ours: all nodes are binary and carry no version.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
+from hashlib import sha256
 from itertools import chain
 from typing import Annotated, Final, final
 
@@ -30,7 +29,6 @@ from msgspec import Meta
 
 from gridpact.core.codec import Hash, Wire
 from gridpact.core.errors import InvariantError
-from gridpact.ledger.kernel.hashing import sha256
 
 EMPTY_ROOT: Final = bytes(32)
 """Hash of an empty subtree; it has no known preimage."""

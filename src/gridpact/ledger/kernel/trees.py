@@ -6,15 +6,13 @@ pose as a leaf, and the size of the left subtree is the largest power of two bel
 Source: [RFC6962], section 2.1; proof verification follows its successor RFC 9162, 2.1.3.2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
+from hashlib import sha256
 from typing import Final
 
 import msgspec
 
 from gridpact.core.errors import invariant
-from gridpact.ledger.kernel.hashing import sha256
 
 EMPTY_TREE: Final = sha256(b"").digest()
 """Root of the tree without leaves."""

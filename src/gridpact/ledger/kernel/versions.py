@@ -4,8 +4,6 @@ All version checks use these functions, so that every message gives the version 
 supported and the release to install.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The office's requests for approval of a booking above the limit, and the validators' answers."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from gridpact.core.model import Role, Verdict

@@ -1,7 +1,5 @@
 """The check of bookings against the limit, which the ledger, the office and the audit all run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from datetime import date
 from typing import NamedTuple

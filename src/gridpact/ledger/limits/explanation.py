@@ -3,8 +3,6 @@
 It reads neither the texts of charges nor the names of periods, because the office chooses both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The ledger knows no member's VAT status. So it takes as VAT whatever documents h
 top of the billed sales, up to the highest plausible rate.
 """
 
-from __future__ import annotations
-
 from gridpact.core.model import Bill
 from gridpact.ledger.limits.tally import add_vat, split_sums
 from gridpact.ledger.limits.types import BookingHistory

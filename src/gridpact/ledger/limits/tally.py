@@ -4,8 +4,6 @@ Each document can look right by itself while a series does not. An office could 
 readings with VAT and refund them without it, or cancel their invoice and refund them as well.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The transactions and state entries of the limit on bookings. All amounts belong to a member."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import Annotated, Literal
 

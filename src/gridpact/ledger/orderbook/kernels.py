@@ -10,23 +10,17 @@ Known limit: numba's cache detects changes to this file only. After changing a b
 imported here, modify this file too.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, TypeAlias
-
 import numba
 import numpy as np
 
 from gridpact.core.jit import jit
+from gridpact.core.quantize import IntArray
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.orderbook.orders import ENERGY_TOTAL_MAX
 
-if TYPE_CHECKING:
-    from gridpact.core.quantize import IntArray
-
-    Columns: TypeAlias = tuple[IntArray, IntArray, IntArray, IntArray, IntArray]
-    Queue: TypeAlias = tuple[IntArray, IntArray, IntArray, IntArray]
-    """Rows, prices and energies in queue order, and the remaining energy of each order by row."""
+type Columns = tuple[IntArray, IntArray, IntArray, IntArray, IntArray]
+type Queue = tuple[IntArray, IntArray, IntArray, IntArray]
+"""Rows, prices and energies in queue order, and the remaining energy of each order by row."""
 
 REFUSED = -1
 """Returned instead of the number of trades if the book is invalid."""

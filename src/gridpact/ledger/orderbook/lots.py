@@ -1,7 +1,5 @@
 """A deterministic lottery among members, seeded by the book's name so orders cannot bias it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -3,23 +3,18 @@
 Trades are returned as parallel integer arrays. Each market determines their settlement price.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import dataclass, fields
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.core.errors import InvariantError
 from gridpact.core.jit import should_compile
 from gridpact.core.model import TieRule
+from gridpact.core.quantize import IntArray
 from gridpact.ledger.orderbook import merit_order
 from gridpact.ledger.orderbook.orders import Orders, both_columns, check_books
 from gridpact.ledger.settlement.partners import partners
-
-if TYPE_CHECKING:
-    from gridpact.core.quantize import IntArray
 
 COMPILED_ORDERS_MIN = 50_000
 """Orders of both sides from which a book is matched by compiled code. At this size, a day of 96

@@ -7,8 +7,6 @@ Many books follow each other on the same axis. Each is filled to its own volume 
 trade crosses from one book into the next.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING
 

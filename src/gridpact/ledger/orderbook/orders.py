@@ -1,27 +1,22 @@
 """One side of an order book as parallel integer arrays, and its validation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 from types import MappingProxyType
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import FeePayer, Order, PlacedOrder, Slot, SlotTariff
 from gridpact.core.model.preferences import SellerChoice
+from gridpact.core.quantize import IntArray
 from gridpact.core.units import INT64_MAX, QUANTITY_MAX
 
-if TYPE_CHECKING:
-    from numpy.typing import NDArray
-
-    from gridpact.core.model import FeePayer, Order, PlacedOrder, Slot, SlotTariff
-    from gridpact.core.quantize import IntArray
-
-    BoolArray: TypeAlias = NDArray[np.bool_]
-    Columns: TypeAlias = tuple[IntArray, IntArray, IntArray, IntArray, IntArray]
+type BoolArray = NDArray[np.bool_]
+type Columns = tuple[IntArray, IntArray, IntArray, IntArray, IntArray]
 
 ORDERS_MAX = 2**24
 """Maximum orders per side in one clearing, which keeps sums of prices and rows below 2^63."""

@@ -3,8 +3,6 @@
 It is written for readability, and shares only the order validation with them.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 from itertools import groupby

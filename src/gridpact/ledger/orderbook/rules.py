@@ -1,7 +1,5 @@
 """Genesis parameters of an order book market."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -1,7 +1,5 @@
 """Uniform-price clearing at the intersection of the supply and demand curves."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

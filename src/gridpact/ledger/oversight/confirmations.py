@@ -1,7 +1,5 @@
 """The witness's confirmations, a third validator's releases, and their effect on billing."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import replace

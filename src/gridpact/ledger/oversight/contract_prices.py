@@ -1,7 +1,5 @@
 """The notice of a supply contract with a high price. The office holds most members' keys."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from gridpact.core.model import Verdict

@@ -1,7 +1,5 @@
 """The replacement of a member's device readings by the office's file, and its notice."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Verdict
 from gridpact.ledger.days.overrides import (
     DeviceOverride,

@@ -1,7 +1,5 @@
 """The notice that the office has changed a plant's fuel."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Verdict
 from gridpact.ledger.carbon.fuels import SetFuel, apply_fuel
 from gridpact.ledger.oversight.notices import NoticeBoard, has_oversight

@@ -1,7 +1,5 @@
 """The recording of a member's hashed name, IBAN and VAT status, and the notice of a change."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel import account_key
 from gridpact.ledger.oversight.notices import NoticeBoard, has_oversight

@@ -1,7 +1,5 @@
 """The changes of a membership that give a metering point another price or another holder."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Notices of the office's changes that move money, which stay until a partner acknowledges them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import date, timedelta

@@ -3,8 +3,6 @@
 No rule uses these queries. They serve the office, the partners' lists and a validator's health.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from enum import StrEnum
 from typing import NamedTuple

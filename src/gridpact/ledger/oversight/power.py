@@ -1,7 +1,5 @@
 """The notice that the office has lowered the power that a producer may offer."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -3,8 +3,6 @@
 Memberships are checked when they are set, so a day that is settled again needs no check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import groupby
 from typing import Annotated

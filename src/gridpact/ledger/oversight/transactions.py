@@ -1,7 +1,5 @@
 """Registry of the transaction kinds and state entries of the partners' oversight."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Role
 from gridpact.ledger.days.checks import CHECK, MemberCheck
 from gridpact.ledger.kernel import Privacy

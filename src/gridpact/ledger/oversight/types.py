@@ -1,7 +1,5 @@
 """The transactions and state entries of the partners' oversight."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import Annotated
 

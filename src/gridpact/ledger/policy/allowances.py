@@ -1,7 +1,5 @@
 """The terms of carbon allowances that the validators of a real market decide."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import Meta

@@ -3,8 +3,6 @@
 The partners cannot read the carried entries before they join, so these are in the genesis file.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import Name, Wire
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.policy.office import POLICY, FeeTable, OfficePolicy

@@ -1,7 +1,5 @@
 """The comparison of a shared day's prices with those that the validators have agreed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import date
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Proposals that move a consortium to a successor chain, and the record of a move under way."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

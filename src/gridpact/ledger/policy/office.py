@@ -4,8 +4,6 @@ The validators decide it by proposal. `Changes` is a released type, so the polic
 is stored beside it, under the proposal's number.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from enum import IntEnum
 from typing import Annotated, Literal, NamedTuple

@@ -3,8 +3,6 @@
 `PolicyChanges` is a released type, so these parts of a proposal are stored beside it too.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """The common prices of shared days, which the validators decide from rules 9 on."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -1,7 +1,5 @@
 """Admission checks shared by orders, sealed orders and bids."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

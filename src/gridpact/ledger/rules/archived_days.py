@@ -1,7 +1,5 @@
 """The record of the days that have left a market's live state."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Int64, Wire
 from gridpact.ledger.rules.terms import Date, StateReader
 

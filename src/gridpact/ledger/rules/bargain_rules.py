@@ -4,8 +4,6 @@ They are defined here, in a lower layer than the market, because version 3 genes
 converted to them.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -5,8 +5,6 @@ a multiple of the slot length. The price authority states that length, so the le
 zone data.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import Natural, PositiveQuantity, Wire
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market

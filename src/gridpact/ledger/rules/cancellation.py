@@ -1,7 +1,5 @@
 """Cancellation of orders and bids before gate closure."""
 
-from __future__ import annotations
-
 from gridpact.core.model import SlotState, Verdict
 from gridpact.ledger.rules.admission import is_gate_open
 from gridpact.ledger.rules.interfaces import Call

@@ -5,8 +5,6 @@ limits of the devices that are registered for certificates apply. Rules and agen
 from `read_power_range`.
 """
 
-from __future__ import annotations
-
 from math import isqrt
 from typing import Annotated, NamedTuple
 

@@ -1,7 +1,5 @@
 """The roles without which a market stops, and which therefore always keep a holder."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from gridpact.core.model import Party, Role

@@ -3,8 +3,6 @@
 Every meter reports to every market, so two markets for the same time would bill its energy twice.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, time
 
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR

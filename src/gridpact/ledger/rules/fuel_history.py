@@ -1,7 +1,5 @@
 """The stored fuels of a member's plant, which the pairing of orders reads too."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from gridpact.core.codec import Quantity, Wire

@@ -4,13 +4,10 @@ Contracts and readings leave the state at `final`. This record stays until the d
 members can see what each penalty was for, and a corrected reading can still refund it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from operator import attrgetter
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -145,7 +142,6 @@ class Fulfilment(Wire, frozen=True):
         return replace(self, shortfalls=shortfalls, due=self.charged)
 
 
-_OfSlot = TypeVar("_OfSlot", bound=Shortfall | SlotObligations)
 _START: Callable[[Shortfall | SlotObligations], int] = attrgetter("start_s")
 NO_FULFILMENT = Fulfilment([], [], None, [], None, NO_FINES, NO_FINES)
 FULFILMENT_LEAF = Leaf("fulfilment", Fulfilment, Privacy.OWNED, of_slot, of_a_slot=True)
@@ -215,9 +211,9 @@ def replace_shortfalls(
     return changes
 
 
-def _replace_slot(
-    items: list[_OfSlot], start_s: int, new: list[_OfSlot]
-) -> tuple[list[_OfSlot], list[_OfSlot]]:
+def _replace_slot[OfSlot: Shortfall | SlotObligations](
+    items: list[OfSlot], start_s: int, new: list[OfSlot]
+) -> tuple[list[OfSlot], list[OfSlot]]:
     """Return a slot's items in a chronological list, and the list with `new` in their place."""
     first, end = bisect_left(items, start_s, key=_START), bisect_right(items, start_s, key=_START)
     return items[first:end], [*items[:first], *new, *items[end:]]

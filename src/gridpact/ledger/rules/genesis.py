@@ -4,8 +4,6 @@
 file schemas.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Sequence
 from typing import Annotated

@@ -4,8 +4,6 @@ A day's limits are published before the day opens and never change. No order or 
 therefore precede a limit, and obeying one never causes a default.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import IntEnum
 from typing import Annotated, Literal, Protocol

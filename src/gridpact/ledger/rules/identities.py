@@ -1,7 +1,5 @@
 """Salted hashes of a member's name, IBAN and VAT status, which bind its id to a person."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Hash, Name, Natural, Wire, sha256
 
 IDENTITY = "identity"

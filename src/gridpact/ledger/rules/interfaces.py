@@ -4,8 +4,6 @@ They share a module because they refer to each other: a mechanism brings handler
 looks up its market's mechanism. `docs/contributing/extending.md` shows how to implement them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from types import NoneType

@@ -4,8 +4,6 @@ Ids contain no slash, so a key is never ambiguous. The second segment of an owne
 Keys are hashed into the state root, so their spelling never changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The integer type tags of all transactions. A tag never changes its meaning or its schema."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 

@@ -4,8 +4,6 @@ A mechanism divides a slot's energy among members, and the remainder is settled 
 late reading changes every member's share, so the whole slot is settled again at `final`.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence

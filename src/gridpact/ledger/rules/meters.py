@@ -4,8 +4,6 @@ A slot needs the readings of the meters that were in service when it opened. Lat
 reach an open slot, because its orders and contracts rely on those readings.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec

@@ -1,7 +1,5 @@
 """A member's contracts of one slot, and the allocation of its meter reading to them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import IntEnum
 

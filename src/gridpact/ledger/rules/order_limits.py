@@ -6,8 +6,6 @@ exist only from rules 7, and change only at a barrier, so the order of transacti
 decides no verdict.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.core.model import Side, Verdict

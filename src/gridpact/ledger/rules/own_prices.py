@@ -5,8 +5,6 @@ an entry of their day, which stays until the day ends. A new record therefore ch
 has opened, and corrections need neither old records nor old terms.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from itertools import product

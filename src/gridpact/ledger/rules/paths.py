@@ -4,8 +4,6 @@ The hash is in the private payload, so it reveals nothing about a slot's trades.
 transaction provides the branches and member connections that replicas need to recompute it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import lru_cache
 from typing import cast

@@ -1,7 +1,5 @@
 """Billing of one slot's lines and their posting as one balanced set."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

@@ -4,8 +4,6 @@ A preference affects the pairing of buyers and sellers, never the quantities; se
 `ledger.settlement.partners`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from gridpact.core.codec import Name, Natural, Wire

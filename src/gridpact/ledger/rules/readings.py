@@ -4,8 +4,6 @@ Before rules 6, the readings of all senders are stored together and the highest 
 From rules 6, `readings/` holds only the billed reading of each meter and `unbilled/` the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from operator import attrgetter
 from typing import NamedTuple

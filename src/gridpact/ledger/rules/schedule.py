@@ -1,7 +1,5 @@
 """Enforcement of the timetable: the updates of a `Schedule` by tariffs and phases."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 import msgspec

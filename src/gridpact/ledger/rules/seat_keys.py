@@ -4,8 +4,6 @@ It needs both keys of the validator: the duty key sends the transaction, and the
 endorses its successor. A thief of one of them can neither take the seat nor cost it its vote.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -1,7 +1,5 @@
 """The validators' seats, which give the rights to vote on proposals and to receive blocks."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Wire
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Genesis, Seat

@@ -1,7 +1,5 @@
 """Slot operations common to all markets: required readings and archiving."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from itertools import chain
 

@@ -1,7 +1,5 @@
 """A member's standing instructions to its agent, which the ledger stores but never interprets."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -1,7 +1,5 @@
 """The lines outside the state to which bills, credit notes and statements commit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from gridpact.core.codec import Wire

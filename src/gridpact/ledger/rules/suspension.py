@@ -1,7 +1,5 @@
 """The record that a member's key is suspended, which every check of its signature consults."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import PublicKey, Wire
 from gridpact.core.model import Party
 from gridpact.ledger.rules.keys import party_key

@@ -1,7 +1,5 @@
 """Grid tariffs per slot, set by the price authority before the slot opens."""
 
-from __future__ import annotations
-
 from gridpact.core.model import AccountMode, SlotPrices, SlotState, SlotTariff, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.kernel import Account, system_key

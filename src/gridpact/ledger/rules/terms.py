@@ -7,8 +7,6 @@ The days before a real market's first day are shared by a key or by contracts. A
 does only that has terms if it runs on validators, and their first day is `NEVER`.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from enum import IntEnum
 from typing import Annotated, Literal, Protocol
@@ -16,7 +14,7 @@ from typing import Annotated, Literal, Protocol
 from msgspec import Meta
 from msgspec.structs import replace
 
-from gridpact.core.codec import Name, Natural, Quantity, SignedQuantity, Text, Wire, WireType
+from gridpact.core.codec import Name, Natural, Quantity, SignedQuantity, Text, Wire
 from gridpact.core.model import SlotTariff
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.rules.time_of_day import TimeOfDay, Window
@@ -55,7 +53,7 @@ def is_billing_day(text: str) -> bool:
 class StateReader(Protocol):
     """Read access to ledger state, such as a `Draft` or a duty's view."""
 
-    def get(self, key: str, wire_type: type[WireType], /) -> WireType | None:
+    def get[WireType: Wire](self, key: str, wire_type: type[WireType], /) -> WireType | None:
         """Return the value under `key`, or None."""
 
 

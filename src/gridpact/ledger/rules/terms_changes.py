@@ -1,7 +1,5 @@
 """Validation of market terms, and the transaction that sets them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.core.codec import Natural, Wire

@@ -4,8 +4,6 @@ The ledger has no time zone data, because replicas with different versions of it
 Windows therefore come with their clock as a yearly rule, and a price depends only on Unix time.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import Annotated
 

@@ -5,8 +5,6 @@ in chronological order, so one count per phase describes the whole day. Block va
 handler and the operator's duty all take their times from `DayPlan`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 

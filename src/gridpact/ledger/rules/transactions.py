@@ -4,8 +4,6 @@ A tag never changes its meaning or its schema; a new schema needs a new tag. `te
 pins the encoding of each.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import Meta

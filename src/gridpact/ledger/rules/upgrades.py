@@ -4,8 +4,6 @@ Every replica needs a release that supports the new version. A replica without o
 nor votes for the upgrade, and stops with an error if the others commit it.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.versions import version_problem

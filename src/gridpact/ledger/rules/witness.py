@@ -1,7 +1,5 @@
 """The witness: the validator that confirms the office's readings from its own copy of the files."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

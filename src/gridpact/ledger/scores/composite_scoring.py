@@ -3,8 +3,6 @@
 Source: [WANG24], 3.3.2, step 3. `ledger.settlement.composite_score` has the formulas.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from gridpact.core.units import floor_divide

@@ -4,8 +4,6 @@ Source: [WANG24], 3.3.2. Ours: the tie-break and the number of delegates. Rules 
 score of [XIONG23] instead.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping
 

@@ -6,8 +6,6 @@ the present voters stay until the new ones have shown that they could commit a b
 Elections concern only the votes on blocks. Proposals, approvals and duties belong to the seats.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, Text, Wire

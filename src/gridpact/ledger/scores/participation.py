@@ -5,8 +5,6 @@ each listed validator signs that it followed this leader at the end of this sett
 leader can omit validators but cannot add one that did not sign.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, NamedTuple
 
 from msgspec import Meta

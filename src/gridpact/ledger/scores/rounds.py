@@ -1,7 +1,5 @@
 """Settlement rounds: billing days, each of which ends when its last slot is final."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from gridpact.core.model import Phase, SlotState, SlotTariff

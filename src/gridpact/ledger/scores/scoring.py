@@ -4,8 +4,6 @@ Deliveries are recorded when a slot becomes final, since readings may change unt
 of a settlement round, `ledger.settlement.scores` updates the scores from all of them together.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 

@@ -5,8 +5,6 @@ instead, and a validator's conduct is the sum of those members' scores. With a m
 could harm a validator by backing it and then defaulting on purpose.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 

@@ -6,8 +6,6 @@ Validators without a weight follow the chain but do not vote. From rules 7, a re
 by the rules of `elections` instead.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping
 

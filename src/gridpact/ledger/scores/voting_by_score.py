@@ -3,8 +3,6 @@
 Members can be validators. A validator that does not trade has no score and gets the minimum weight.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.consensus.configuration import Faults, levels_for, voting_weights

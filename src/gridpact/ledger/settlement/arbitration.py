@@ -24,13 +24,11 @@ The RESIDUAL mode, also ours, hires one provider at a time and substitutes each 
 equations, so it needs no second provider. A wrong result earns a strike immediately.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.units import split_by_largest_remainder
@@ -46,17 +44,14 @@ CENTRE = "data-centre"
 _RESULTS_MAX = {"double-check": 5, "residual": 1}
 """Maximum paid results per mode; in the double check, two each of I and II and one of III."""
 
-A = TypeVar("A")
-A_contra = TypeVar("A_contra", contravariant=True)
 
-
-class ResultVerifier(Protocol[A_contra]):
+class ResultVerifier[A](Protocol):
     """Checks and compares the providers' results."""
 
-    def same(self, one: A_contra, other: A_contra) -> bool:
+    def same(self, one: A, other: A) -> bool:
         """Return whether two results agree within tolerance, which need not be transitive."""
 
-    def right(self, answer: A_contra) -> bool:
+    def right(self, answer: A) -> bool:
         """Return whether a result passes the residual check."""
 
 
@@ -79,7 +74,7 @@ class Stage(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class ProviderResponse(Generic[A]):
+class ProviderResponse[A]:
     """Event: a provider returned a result."""
 
     provider: str
@@ -121,7 +116,7 @@ Effect = Hire | Pay | Strike
 
 
 @dataclass(frozen=True, slots=True)
-class Job(Generic[A]):
+class Job[A]:
     """The state of one job between events."""
 
     mode: Mode
@@ -142,7 +137,7 @@ class Job(Generic[A]):
     """The accepted result, once the stage is ACCEPTED."""
 
 
-Step = tuple[Job[A], tuple[Effect, ...]]
+type Step[A] = tuple[Job[A], tuple[Effect, ...]]
 
 
 def exposure(mode: Mode, fee: int, centre_cost: int) -> int:
@@ -150,7 +145,7 @@ def exposure(mode: Mode, fee: int, centre_cost: int) -> int:
     return _RESULTS_MAX[mode] * fee + centre_cost
 
 
-def start(mode: Mode, providers: Sequence[str], fee: int, centre_cost: int) -> Step[A]:
+def start[A](mode: Mode, providers: Sequence[str], fee: int, centre_cost: int) -> Step[A]:
     """Start a job.
 
     Args:
@@ -174,7 +169,7 @@ def start(mode: Mode, providers: Sequence[str], fee: int, centre_cost: int) -> S
     return _hire(job, 2 if mode is Mode.DOUBLE else 1)
 
 
-def step(
+def step[A](
     job: Job[A], event: ProviderResponse[A] | ProviderTimeout, verifier: ResultVerifier[A]
 ) -> Step[A]:
     """Apply an event to a job. An event from a provider that is not pending is ignored."""
@@ -200,7 +195,7 @@ def step(
     )
 
 
-def _step_first(job: Job[A], verifier: ResultVerifier[A]) -> Step[A]:
+def _step_first[A](job: Job[A], verifier: ResultVerifier[A]) -> Step[A]:
     missing = 2 - len(job.results) - len(job.waiting)
     if missing and job.reserve:
         return _hire(job, missing)
@@ -215,7 +210,7 @@ def _step_first(job: Job[A], verifier: ResultVerifier[A]) -> Step[A]:
     return replace(job, stage=Stage.AGAIN, waiting=asked), (Hire(first), Hire(second))
 
 
-def _step_again(job: Job[A], verifier: ResultVerifier[A]) -> Step[A]:
+def _step_again[A](job: Job[A], verifier: ResultVerifier[A]) -> Step[A]:
     if job.waiting:
         return job, ()
     pair = first, second = _pair(job)
@@ -229,7 +224,7 @@ def _step_again(job: Job[A], verifier: ResultVerifier[A]) -> Step[A]:
     return job, (*strikes, *hired)
 
 
-def _step_third(job: Job[A], name: str, verifier: ResultVerifier[A]) -> Step[A]:
+def _step_third[A](job: Job[A], name: str, verifier: ResultVerifier[A]) -> Step[A]:
     if name not in job.results:
         return _hire(job, 1)
     pair, third = _pair(job), _last(job, name)
@@ -246,7 +241,7 @@ def _step_third(job: Job[A], name: str, verifier: ResultVerifier[A]) -> Step[A]:
     return job, (*effects, *_payment(payer, name, job.fee), *strikes)
 
 
-def _step_residual(job: Job[A], name: str, verifier: ResultVerifier[A]) -> Step[A]:
+def _step_residual[A](job: Job[A], name: str, verifier: ResultVerifier[A]) -> Step[A]:
     if name not in job.results:
         return _hire(job, 1)
     if verifier.right(_last(job, name)):
@@ -255,7 +250,7 @@ def _step_residual(job: Job[A], name: str, verifier: ResultVerifier[A]) -> Step[
     return job, (Strike(name), *effects)
 
 
-def _step_centre(job: Job[A], answer: A, verifier: ResultVerifier[A]) -> Step[A]:
+def _step_centre[A](job: Job[A], answer: A, verifier: ResultVerifier[A]) -> Step[A]:
     double = job.mode is Mode.DOUBLE  # in RESIDUAL mode, all respondents already have a strike
     right = tuple(
         name for name in job.results if double and verifier.same(_last(job, name), answer)
@@ -278,7 +273,7 @@ def _split(owed: Pay, payers: tuple[str, ...]) -> tuple[Pay, ...]:
     )
 
 
-def _hire(job: Job[A], count: int) -> Step[A]:
+def _hire[A](job: Job[A], count: int) -> Step[A]:
     """Hire the next providers, or fall back to the data centre if there are too few."""
     chosen, reserve = job.reserve[:count], job.reserve[count:]
     if len(chosen) < count and not job.waiting | set(job.results):
@@ -289,11 +284,11 @@ def _hire(job: Job[A], count: int) -> Step[A]:
     return asked, tuple(Hire(name) for name in chosen)
 
 
-def _to_centre(job: Job[A]) -> Step[A]:
+def _to_centre[A](job: Job[A]) -> Step[A]:
     return replace(job, stage=Stage.CENTRE, waiting=frozenset((CENTRE,))), (Hire(CENTRE),)
 
 
-def _accept(
+def _accept[A](
     job: Job[A], answer: A, right: tuple[str, ...], verifier: ResultVerifier[A]
 ) -> tuple[Job[A], tuple[Pay, ...]]:
     """Accept a result and pay the providers in `right` for each result that agrees with it."""
@@ -312,11 +307,11 @@ def _payment(payer: str, payee: str, amount: int) -> tuple[Pay, ...]:
     return (Pay(payer, payee, amount),) if amount else ()
 
 
-def _pair(job: Job[A]) -> tuple[str, str]:
+def _pair[A](job: Job[A]) -> tuple[str, str]:
     """Return the first two providers that responded."""
     first, second = tuple(job.results)[:2]
     return first, second
 
 
-def _last(job: Job[A], name: str) -> A:
+def _last[A](job: Job[A], name: str) -> A:
     return job.results[name][-1]

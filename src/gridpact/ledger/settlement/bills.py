@@ -1,7 +1,5 @@
 """Bill totals, computed as sums of lines so that every figure can be itemized."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.core.model import Bill, BillLine, LineKind

@@ -1,7 +1,5 @@
 """Carbon statement totals and market-based (contractual) carbon."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import attrgetter
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Source: [WANG24], 3.3.1, eq. (1)-(6). The paper's range of 0 to 1 is 0 to 100 po
 millionths of a point. All divisions round down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.core.codec import Natural, Wire

@@ -8,8 +8,6 @@ Signs: net energy is + for injection into the grid; amounts are + when the parti
 them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.core.model import BillLine, Contract, FeePayer, LineKind, Reading, Side, SlotTariff

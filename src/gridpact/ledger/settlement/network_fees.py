@@ -1,7 +1,5 @@
 """The split of the network fee between buyer and seller, and the resulting price range."""
 
-from __future__ import annotations
-
 from gridpact.core.model import BillLine, FeePayer, LineKind, Side, SlotPrices, SlotTariff
 from gridpact.core.units import money_nano
 

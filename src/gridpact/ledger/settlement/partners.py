@@ -1,7 +1,5 @@
 """Pairing of sellers with buyers after their quantities have been fixed."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Hashable, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Strikes and blacklisting of trace providers, tracked across jobs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from types import MappingProxyType

@@ -1,7 +1,5 @@
 """Selection and aggregation of a slot's effective meter readings."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Sharing of the energy that is left in a real market after the confirmed trades."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.core.model import FeePayer, SlotTariff

@@ -3,8 +3,6 @@
 Values are integers in millionths of a point, from 0 to 100 points, so all replicas round alike.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec

@@ -7,8 +7,6 @@ participants and distributes money; voting weights are derived from it elsewhere
 Participants are processed in id order and all divisions round down, so all replicas agree exactly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

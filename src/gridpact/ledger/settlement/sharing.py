@@ -4,8 +4,6 @@ No member is billed for more than its metered import or paid for more than its m
 remainder is settled with the grid at the tariff. Amounts are + when the participant receives them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from gridpact.core.model import BillLine, FeePayer, LineKind, Reading, Side, SlotTariff

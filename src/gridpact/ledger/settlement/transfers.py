@@ -1,7 +1,5 @@
 """A microgrid market's transfers for the energy that the meters confirm."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.core.codec import Int64, Natural, Wire

@@ -4,8 +4,6 @@ The office pauses the chain. Each validator stores the carried entries and confi
 the last confirmation freezes the chain. Until then, any validator can cancel the attempt.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from gridpact.core.model import Role, Verdict

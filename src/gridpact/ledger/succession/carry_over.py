@@ -1,7 +1,5 @@
 """The choice of the state entries that a successor chain receives, their order and their root."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 

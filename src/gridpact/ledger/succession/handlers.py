@@ -1,7 +1,5 @@
 """The last transaction of a chain, and the first ones of its successor."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from msgspec.structs import replace
@@ -132,7 +130,7 @@ def import_state(call: Call, body: ImportState, payload: CarriedEntries) -> Verd
             and all(_write_entry(call, owner, item, is_party=False) for item in payload.entries)
             and all(_write_row(call, owner, row) for row in payload.archived)
         )
-    except (SnapshotError, IndexError, ValueError):  # a value is invalid, or a key lacks a segment
+    except SnapshotError, IndexError, ValueError:  # a value is invalid, or a key lacks a segment
         is_valid = False
     if not (items and is_valid):
         return Verdict.IMPORT_WRONG

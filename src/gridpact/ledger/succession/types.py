@@ -1,7 +1,5 @@
 """Transactions and state with which one chain hands its state to the next."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Hash, Name, Natural, Text, Wire
 from gridpact.core.model.certificates import Flag
 

@@ -4,8 +4,6 @@ A buyer has one bill for each seller and period, so that the proof of an invoice
 about other sellers.
 """
 
-from __future__ import annotations
-
 import re
 
 from gridpact.core.model import BillLine

@@ -5,8 +5,6 @@ ledger does not know today's date. The signer states it, and the ledger rejects 
 settled days show that it is backdated.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The replacement of metering point numbers in contracts, before a move onto validators."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from gridpact.core.codec import Name, Wire

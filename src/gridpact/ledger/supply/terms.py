@@ -1,7 +1,5 @@
 """The limits on shares and dates of supply contracts, which the ledger and its clients share."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from itertools import accumulate

@@ -4,8 +4,6 @@ The public body of each transaction names only the market; the terms are in the 
 All days are local dates in ISO format, which sort as text.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import Annotated
 

@@ -1,8 +1,6 @@
 """The two-stage double auction of one delivery slot."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -14,7 +12,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import TieRule
     from gridpact.core.quantize import IntArray
 
-    Quotes: TypeAlias = int | IntArray
+    type Quotes = int | IntArray
 
 
 SECOND_STAGE = 2

@@ -1,7 +1,5 @@
 """Pure-Python reference of the two-stage auction: test oracle and benchmark baseline."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import floor_divide

@@ -7,8 +7,6 @@ barrier. The seller need not be online, and neither side sees the other's foreca
 Ours: in [XIONG23] both parties negotiate the terms.
 """
 
-from __future__ import annotations
-
 from itertools import zip_longest
 
 from msgspec.structs import replace
@@ -182,7 +180,7 @@ def apply_acceptance(
     unsold = offer.unsold
     if unsold.buyers and claimed.sender not in unsold.buyers:
         return Verdict.CONTRACT_PARTIES_WRONG
-    overlap_wh = list(map(min, unsold.energy_wh, acceptance.energy_wh))
+    overlap_wh = list(map(min, unsold.energy_wh, acceptance.energy_wh, strict=False))
     agreed_wh = _fit_sales_wh(claimed, body, seller, overlap_wh)
     slots = [index for index, energy_wh in enumerate(agreed_wh) if energy_wh]
     if not slots:

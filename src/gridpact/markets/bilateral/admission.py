@@ -1,7 +1,5 @@
 """Admission checks of slots, prices and members for contracts and public offers."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from gridpact.core.model import Party, Role, SlotState, Verdict

@@ -3,8 +3,6 @@
 From then on the deals are contracts as in any other market, and the grid may curtail them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import msgspec

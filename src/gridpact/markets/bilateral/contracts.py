@@ -1,7 +1,5 @@
 """Signing and terminating contracts; both need two signatures and apply at the next barrier."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The loss is known when the slot is settled. The money stays in escrow until the 
 ends, because the fine depends on the credit that the member loses in the whole round.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 

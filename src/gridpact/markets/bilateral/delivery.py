@@ -4,8 +4,6 @@ A contract's delivered energy is the minimum of the contracted energy, its share
 export and its share of the buyer's import.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

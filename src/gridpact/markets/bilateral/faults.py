@@ -3,8 +3,6 @@
 Only the grid operator can report a fault, trade by trade and before the slot is settled.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.model import Phase, Side, SlotState, Verdict

@@ -1,7 +1,5 @@
 """The handling fee, which each party of a contract pays to the operator."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from gridpact.core.codec import Hash, Wire

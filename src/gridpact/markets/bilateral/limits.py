@@ -1,7 +1,5 @@
 """Unit limits on the sum of a member's contracts in a slot: [XIONG23], (4) and (5)."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Side
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.device_limits import UNIT_LIMITS_SINCE, PowerRange, read_power_range

@@ -4,8 +4,6 @@ While slots are open, one party submits terms that both have signed, or a buyer 
 offer. The meter readings determine the settlement.
 """
 
-from __future__ import annotations
-
 from gridpact.core.model import Phase, Role, SlotState
 from gridpact.ledger.days.slot_settlement import RealSettlement, settles_as_real
 from gridpact.ledger.kernel import Draft, Privacy

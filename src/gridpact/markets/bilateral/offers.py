@@ -4,8 +4,6 @@ An offer stays unchanged until it is withdrawn or its first gate closes, because
 would reveal who has just traded how much.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

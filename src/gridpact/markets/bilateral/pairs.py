@@ -4,8 +4,6 @@ A member that trades with itself under two names (wash trading) would gain credi
 Rejecting large volumes would also hit honest neighbours, so only the effect on scores is capped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.core.codec import Name, Natural, Wire

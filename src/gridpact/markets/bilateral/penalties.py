@@ -4,8 +4,6 @@ The counterparty is compensated exactly for its loss. An additional fine is shar
 who fulfilled their contracts in the round, in proportion to their credit.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple

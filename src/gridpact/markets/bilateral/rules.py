@@ -1,7 +1,5 @@
 """Genesis parameters of the bilateral market."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Scenario settings of the bilateral market."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ The parties, energy and price appear only in private payloads and in the two mem
 Either party can submit a signature until the gate of any of the contract's slots closes.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

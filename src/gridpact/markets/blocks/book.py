@@ -1,7 +1,5 @@
 """A day's order book on the ledger: the slots that clear jointly, and their orders."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Everything follows from the selection in integer arithmetic. The `solver` packag
 one.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from itertools import pairwise
@@ -48,7 +46,7 @@ class Block(NamedTuple):
     def price_nano(self, prices: Sequence[int], later_slots: int) -> int:
         """Return the value of the block's energy at the day's prices."""
         begin = self.first + later_slots
-        return sum(map(money_nano, prices[begin:], self.energy_wh))
+        return sum(map(money_nano, prices[begin:], self.energy_wh, strict=False))
 
     def gain_nano(self, prices: Sequence[int], later_slots: int) -> int:
         """Return the block's surplus at these prices; negative if it is out of the money."""

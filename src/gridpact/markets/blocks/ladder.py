@@ -1,7 +1,5 @@
 """Merit order of one slot's quotes, and its clearing prices for a given block demand."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Sequence

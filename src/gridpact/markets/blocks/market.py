@@ -3,8 +3,6 @@
 open --orders--> closed --proposals--> cleared --> delivered --> metered --> settled --> final
 """
 
-from __future__ import annotations
-
 from gridpact.core.model import Phase, Role
 from gridpact.ledger.days.slot_settlement import RealSettlement
 from gridpact.ledger.kernel import Privacy

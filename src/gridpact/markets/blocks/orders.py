@@ -4,8 +4,6 @@ Orders need no escrow: a purchase replaces energy that the grid would charge mor
 replaces energy that it would pay less for, and the meters determine the settled volumes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from gridpact.core.model import Phase, SlotState, Verdict

@@ -1,7 +1,5 @@
 """Results of a run that are specific to the block auction."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from gridpact.core.model import Side

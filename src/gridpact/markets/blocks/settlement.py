@@ -1,7 +1,5 @@
 """Ledger steps of the block auction after gate closure: proposals, clearing and settlement."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Transaction types and state entries of the block auction."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Int64, Name, Natural, PositiveQuantity, Quantity, Wire
 from gridpact.core.model import Side
 from gridpact.ledger.rules.genesis import Market

@@ -1,7 +1,5 @@
 """The sums of a member's quotes and blocks per slot, for the limits on its orders."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 

@@ -1,7 +1,5 @@
 """Price-time priority matching, with each trade at the price of the earlier order."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

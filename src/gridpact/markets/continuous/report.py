@@ -1,7 +1,5 @@
 """Report of the continuous double auction."""
 
-from __future__ import annotations
-
 from gridpact.core.model import SlotState, TieRule
 from gridpact.markets.order_book.report.page import TIE_TEXTS, OrderBookReport
 

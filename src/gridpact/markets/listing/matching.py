@@ -1,7 +1,5 @@
 """First-come, first-served matching at the sellers' posted prices."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

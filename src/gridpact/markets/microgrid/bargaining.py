@@ -8,8 +8,6 @@ Source: [AEPS22], 2.1.1, contract SC1 (requests, disagreement, bargain). Ours: p
 trust in a leader; the deposit is the worst-case cost rather than a number chosen by the bidder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import cast
 

@@ -4,8 +4,6 @@ The clearing dispatches a bid's battery and generator, so every dispatch must fi
 Later periods are only a plan, and are checked when their own bids come.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.core.model import MicrogridBid, Side, Verdict

@@ -3,8 +3,6 @@
 Source: [AEPS22], section 2.1.2, contract SC2 (check, pay).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from gridpact.core.model import Agreement, BillLine, LineKind, Reading, Side, SlotState, SlotTariff

@@ -5,8 +5,6 @@ shortfall. That presumes operators who control their plants. A household's forec
 so here nobody pays for energy that no meter confirms. Compensation is an option; see `deviations`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple

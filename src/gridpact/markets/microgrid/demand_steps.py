@@ -3,8 +3,6 @@
 This module is independent of plans and markets. A bid without lower steps has one shortage cost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

@@ -6,8 +6,6 @@ shows only metered energy, so the price of the missing energy is set off, and th
 damages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from gridpact.core.model import Agreement, BillLine, LineKind, Side, SlotState, SlotTariff

@@ -1,7 +1,5 @@
 """Microgrid bargaining as a market mechanism of the ledger."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from gridpact.core.model import Agreement, Clearing, Phase, Reading, Role, Side, SlotBid, SlotState

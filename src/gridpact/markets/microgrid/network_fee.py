@@ -4,8 +4,6 @@ In [AEPS22], seller and buyer share the fee. A community bills it once, to the b
 plan then charges half of it to each side, and the transfers pass the seller's half to the buyer.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from gridpact.core.model import Agreement

@@ -1,7 +1,5 @@
 """Results of a run that are specific to the microgrid market; lists are by microgrid."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Access to the genesis parameters of a microgrid market, and their validation."""
 
-from __future__ import annotations
-
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.ledger.rules.bargain_rules import BargainRules, BargainWeight
 from gridpact.ledger.rules.genesis import Market

@@ -3,8 +3,6 @@
 As in bids, plant limits are energies per slot of the scenario's length.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

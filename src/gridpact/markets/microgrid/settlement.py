@@ -8,8 +8,6 @@ Each microgrid has metered totals for generation and consumption. Its storage an
 agreement, with charging limited by the available green energy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

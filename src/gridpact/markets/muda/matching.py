@@ -1,7 +1,5 @@
 """Random halving of an order book; each half trades at the other half's clearing price."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

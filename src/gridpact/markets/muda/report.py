@@ -1,7 +1,5 @@
 """Report of the truthful double auction (MUDA)."""
 
-from __future__ import annotations
-
 from gridpact.core.model import SlotState
 from gridpact.markets.order_book.report.page import OrderBookReport
 

@@ -4,8 +4,6 @@
 the orders and label the trades.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem

@@ -5,8 +5,6 @@ The columns are `participant,slot,side,price_micro_per_kwh,energy_wh` and option
 `energy_kwh` are alternatives in currency and kWh. All problems are reported together.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, tzinfo
 from decimal import Decimal

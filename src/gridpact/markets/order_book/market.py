@@ -1,7 +1,5 @@
 """Ledger rules shared by all order-book markets, which differ only in the matching function."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from gridpact.core.model import (

@@ -3,8 +3,6 @@
 Columns are arrays or series, in exact units. Ids and slots keep the type that their table has.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import numpy as np

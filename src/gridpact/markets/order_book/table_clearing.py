@@ -1,7 +1,5 @@
 """Clearing of all slots of a table of orders, for `gridpact.clear` and `gridpact market clear`."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any

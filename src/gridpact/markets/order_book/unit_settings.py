@@ -1,7 +1,5 @@
 """The power limits that a scenario sets for a member's unit."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from gridpact.core.units import PERMILLE, QUANTITY_MAX

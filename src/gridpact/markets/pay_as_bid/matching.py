@@ -1,7 +1,5 @@
 """Merit-order matching with pay-as-bid prices."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,6 +1,7 @@
 """The argument of a market rule that is written as a function of one order book."""
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since importing NumPy would slow the start.
+from __future__ import annotations  # noqa: TID251
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

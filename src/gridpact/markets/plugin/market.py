@@ -1,7 +1,5 @@
 """Ledger rules of the markets that plug-ins provide."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import TYPE_CHECKING
 

@@ -4,9 +4,6 @@ The rule is a plug-in's entry point, or a function that a Python caller passes. 
 `rule(book)`, which returns prices or a `Matching`, or `match(bids, offers, tie)`.
 """
 
-from __future__ import annotations
-
-import inspect
 from dataclasses import fields, replace
 from functools import cache, partial
 from typing import TYPE_CHECKING, Any
@@ -22,6 +19,7 @@ from gridpact.core.user_functions import (
     current_rule,
     describe_slot,
     name_function,
+    read_signature,
 )
 from gridpact.ledger.orderbook.matching import Matching, match_quotes
 from gridpact.ledger.settlement.network_fees import price_limits
@@ -53,8 +51,8 @@ def __getattr__(name: str) -> Match:
 def takes_book(rule: Callable[..., Any]) -> bool:
     """Return whether a rule is called with an `OrderBook`, rather than `(bids, offers, tie)`."""
     try:
-        signature = inspect.signature(rule)
-    except (TypeError, ValueError):  # Some compiled functions have no signature.
+        signature = read_signature(rule)
+    except TypeError, ValueError:  # Some compiled functions have no signature.
         return False
     try:
         signature.bind_partial(*[None] * MATCH_ARGUMENTS)

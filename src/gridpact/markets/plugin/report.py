@@ -1,7 +1,5 @@
 """Report of the markets that plug-ins provide."""
 
-from __future__ import annotations
-
 from gridpact.markets.order_book.report.page import OrderBookReport
 
 

@@ -1,7 +1,5 @@
 """Validation of the values that a user's market rule returns."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from typing import TYPE_CHECKING
 

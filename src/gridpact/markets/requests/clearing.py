@@ -3,8 +3,6 @@
 A slot may have several gates. Its contracts are numbered consecutively across them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The part of the request market's trades that the meters confirm."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple

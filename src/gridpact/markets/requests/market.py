@@ -4,8 +4,6 @@ open --requests--> closed --offers--> cleared --> delivered --> metered --> sett
   ^-------------- another gate ---------+
 """
 
-from __future__ import annotations
-
 from gridpact.core.model import Phase, Role
 from gridpact.ledger.days.slot_settlement import RealSettlement
 from gridpact.ledger.kernel import Privacy

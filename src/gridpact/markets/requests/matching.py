@@ -1,7 +1,5 @@
 """Merit-order acceptance of offers until all requests are served."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Neither needs escrow. A request replaces energy that its sender would buy from t
 price, and an offer replaces energy that the grid would pay less for.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.model import FeePayer, Phase, Side, SlotState, Verdict

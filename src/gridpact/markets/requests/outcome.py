@@ -1,7 +1,5 @@
 """Results of a run that are specific to the request market."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """Genesis parameters of the request market."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

@@ -1,7 +1,5 @@
 """Scenario settings of the request market."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

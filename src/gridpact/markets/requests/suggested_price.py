@@ -1,7 +1,5 @@
 """The price suggested to suppliers, derived from recent trades and optionally from scarcity."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.model import FeePayer, Phase, SlotPrices, SlotState, SlotTariff

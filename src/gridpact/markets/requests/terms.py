@@ -1,7 +1,5 @@
 """Transaction types and state entries of requests and offers."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import Name, Natural, Quantity, Wire
 from gridpact.core.model import Side
 

@@ -1,12 +1,9 @@
 """Allocation of successive intervals under the rules in force at each one."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from gridpact.core.units import QUANTITY_MAX, floor_divide, split_by_largest_remainder
 from gridpact.ledger.days.types import WHOLE_PERCENT
@@ -18,8 +15,6 @@ from gridpact.markets.sharing.keys import (
     static_then_dynamic,
 )
 from gridpact.markets.sharing.rules import SharingKey, SharingRules
-
-Value = TypeVar("Value")
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,7 +127,7 @@ class Community:
         )
 
 
-class _StepFunction(Generic[Value]):
+class _StepFunction[Value]:
     """Piecewise-constant values over time, from rows of (start, end, value)."""
 
     def __init__(self, rows: list[tuple[int, int, Value]]) -> None:

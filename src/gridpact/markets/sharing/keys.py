@@ -5,19 +5,15 @@ order, so callers sort meters by id. No meter is allocated more than it consumes
 never exceeds the feed-in.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from gridpact.core.units import split_by_largest_remainder
 from gridpact.ledger.supply.types import WHOLE_PPM
 
-MeterId = TypeVar("MeterId")
 
-
-class PairShare(NamedTuple, Generic[MeterId]):
+class PairShare[MeterId](NamedTuple):
     """A consuming meter's share of one plant."""
 
     plant: MeterId
@@ -97,7 +93,7 @@ def by_pair(
     return given
 
 
-def by_pair_shares(
+def by_pair_shares[MeterId](
     fed_in_wh: Mapping[MeterId, int],
     taken_wh: Mapping[MeterId, int],
     shares: Sequence[PairShare[MeterId]],
@@ -112,7 +108,7 @@ def by_pair_shares(
     return parts
 
 
-def offer_pair_shares(
+def offer_pair_shares[MeterId](
     fed_in_wh: Mapping[MeterId, int], shares: Sequence[PairShare[MeterId]]
 ) -> list[int]:
     """Return the energy that each share entitles its meter to, before capping at consumption."""
@@ -124,7 +120,7 @@ def offer_pair_shares(
     return offers
 
 
-def group_rows(meters: Sequence[MeterId]) -> dict[MeterId, list[int]]:
+def group_rows[MeterId](meters: Sequence[MeterId]) -> dict[MeterId, list[int]]:
     """Return, for each distinct meter id, its indices in `meters`."""
     rows = defaultdict(list)
     for row, meter in enumerate(meters):

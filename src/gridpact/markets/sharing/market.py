@@ -3,8 +3,6 @@
 There are no orders and no escrow, because members' liabilities are known only after delivery.
 """
 
-from __future__ import annotations
-
 from gridpact.core.model import BillLine, Phase, Side, SlotPrices, SlotState, SlotTariff
 from gridpact.core.units import floor_divide
 from gridpact.ledger.kernel import Draft

@@ -4,8 +4,6 @@ A genesis file sets them for a market on the ledger; `gridpact market clear shar
 a file.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from enum import IntEnum
 from typing import Annotated

@@ -1,7 +1,5 @@
 """Scenario settings of a sharing community, and their conversion to ledger rules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

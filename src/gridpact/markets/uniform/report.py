@@ -1,7 +1,5 @@
 """Report of the uniform-price auction."""
 
-from __future__ import annotations
-
 from gridpact.core.model import SlotState
 from gridpact.core.text.amounts import price_text
 from gridpact.markets.order_book.report.page import OrderBookReport

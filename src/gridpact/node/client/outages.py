@@ -4,23 +4,19 @@ A wait has no time limit of its own, because a large job may be slow. It ends wh
 been in one `Outage` for too long without a new block. A node's own duties never stop waiting.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 import time
 from collections.abc import Coroutine, Sequence
 from enum import Enum, auto
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.node.rpc.messages import NodeState
 from gridpact.node.rpc.node_state import request_node_state
 from gridpact.node.rpc.server import is_listening, rpc_socket_path
-
-Result = TypeVar("Result")
 
 QUORUM_S = 15.0
 """Time for which a quorum may be missing; enough for peers to restart and to connect again."""
@@ -95,7 +91,7 @@ def find_outage(home: Path) -> Outage | None:
     return note_state(home, state, time.monotonic())
 
 
-async def await_node(
+async def await_node[Result](
     home: Path,
     request: Coroutine[Any, Any, Result],
     *,

@@ -4,8 +4,6 @@ It uses `http.client`, because a community's installation may have no HTTP libra
 billing command must not wait longer than a fixed time, whatever the server does.
 """
 
-from __future__ import annotations
-
 import http.client
 import socket
 import time
@@ -13,7 +11,6 @@ from collections.abc import Iterable
 from concurrent.futures import Future
 from contextlib import closing, suppress
 from threading import Thread
-from typing import TypeVar
 from urllib.parse import urlsplit
 
 import msgspec
@@ -25,7 +22,6 @@ from gridpact.node.verification.anchor_history import AnchorHistory
 
 TIMEOUT_S = 45.0
 RESPONSE_BYTES_MAX = 2**25
-_Response = TypeVar("_Response")
 
 
 class ParentError(GridpactError):
@@ -75,7 +71,7 @@ class ParentClient:
             reason = "an unknown reason" if verdict is None else verdict.name
             raise ParentError(f"{self.address} rejected the anchors with {reason}")
 
-    def _request(self, path: str, body: bytes | None, kind: type[_Response]) -> _Response:
+    def _request[Response](self, path: str, body: bytes | None, kind: type[Response]) -> Response:
         status, data = self._exchange(path, body)
         if status != http.client.OK:
             hints = {

@@ -1,7 +1,5 @@
 """Signing and submission of a command's transactions, to a running validator or an idle ledger."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Collection, Iterator, Mapping, Sequence
@@ -252,7 +250,7 @@ def wait_until_current(ledger: Path) -> bool:
     if runs_by_itself(ledger) and is_listening(rpc_socket_path(ledger.parent)):
         try:
             asyncio.run(asyncio.wait_for(read(), STATUS_S))
-        except (TimeoutError, NodeDownError):
+        except TimeoutError, NodeDownError:
             return False
     return True
 

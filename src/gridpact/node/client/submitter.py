@@ -5,8 +5,6 @@ send, so they act as a compare-and-swap: a transaction that was planned on an ou
 as after a crash with transactions in flight, loses its nonce instead of being executed twice.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial

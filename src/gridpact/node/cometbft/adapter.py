@@ -9,8 +9,6 @@ Validator updates take effect two heights after the block that returns them. The
 is kept empty, so that the next ledger block is committed under the new weights, as on every engine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence

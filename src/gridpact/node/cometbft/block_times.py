@@ -4,8 +4,6 @@ A block's time is a weighted median of the precommits for its predecessor. Versi
 precommits for nil too. Version 0.40.1 accepts either of two medians, but both without those.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from itertools import accumulate

@@ -8,8 +8,6 @@ A phase change that is not yet due is held back here, because CometBFT would pro
 for as long as it stayed in the mempool.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter, deque
 from collections.abc import Callable, Sequence

@@ -4,8 +4,6 @@ The consensus key signs only CometBFT's messages, and only the signer holds it. 
 use a separate TLS key, whose certificate is in the validator's seat or in the peers' settings.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ Votes travel on CometBFT's own connections, where the node does not see them. Ea
 sends its own signatures to its peers. CometBFT itself detects and proves duplicate votes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket
@@ -55,7 +53,7 @@ class CometbftReader:
             _, start = read_varint(data, 0) or (0, len(data))
             type_key, kind, height_key, height = _HEAD.unpack_from(data, start)
             round_key, round_number = _ROUND.unpack_from(data, start + _HEAD.size)
-        except (WireError, struct.error):
+        except WireError, struct.error:
             return None
         chain_field = encode_bytes_field(7 if kind == PROPOSAL_TYPE else 6, self._chain_id)
         is_vote = (type_key, height_key) == (_TYPE_KEY, _HEIGHT_KEY) and kind in _STEPS

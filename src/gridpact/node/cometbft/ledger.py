@@ -1,7 +1,5 @@
 """A CometBFT validator's ledger with the files beside it: payloads, heights and snapshots."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Collection
 from pathlib import Path

@@ -4,8 +4,6 @@ Field numbers follow the public interface definition. Unused fields are omitted,
 them. A response has its request's number plus one; number 1 is `ResponseException`.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from gridpact.node.protobuf.codec import (

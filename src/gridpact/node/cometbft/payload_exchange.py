@@ -4,8 +4,6 @@ Each frame holds one canonical message, whose type is given by the channel. Peer
 `Adapter.take` checks every payload against the hash in its envelope.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random

@@ -9,8 +9,6 @@ written here before the ledger advances. A crash in between leaves an unused row
 looked up by the ledger's own last height.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterable
 from pathlib import Path

@@ -4,8 +4,6 @@ CometBFT's light client needs other nodes' RPC servers. Those stay closed to the
 forwards the three read-only methods that it uses, and answers two methods of our own.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from typing import Any
@@ -88,7 +86,7 @@ class PeerCalls:
         for peer, response in zip(peers, responses, strict=True):
             try:
                 decoded: Any = msgspec.json.decode(response or b"", type=response_type)
-            except (msgspec.MsgspecError, ValueError, RecursionError):
+            except msgspec.MsgspecError, ValueError, RecursionError:
                 continue
             results[peer] = decoded.result
         return results

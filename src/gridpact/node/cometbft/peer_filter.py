@@ -4,8 +4,6 @@ CometBFT asks once for each new connection, after the peer has proved its ID. It
 disconnect a peer, so only a restart gets rid of one that has lost its seat.
 """
 
-from __future__ import annotations
-
 from gridpact.core.log import get_logger
 from gridpact.node.cometbft.messages import ResponseQuery
 

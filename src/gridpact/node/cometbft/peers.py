@@ -1,7 +1,5 @@
 """Keeps a validator's payload links and its CometBFT peers in step with the ledger's seats."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Locating the CometBFT executable and supervising it as a child process."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

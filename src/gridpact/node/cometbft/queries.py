@@ -3,8 +3,6 @@
 Personal values are not served. Their owners have proof files, and the operator has the ledger.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import encode
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.transaction_types import LEAVES

@@ -5,8 +5,6 @@ gives up after about a day. It also resolves host names only when it starts, and
 that failed then. The payload links never give up, so they show when an outage is over.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -1,7 +1,5 @@
 """The release of a CometBFT executable, and whether it has the security fixes that we know of."""
 
-from __future__ import annotations
-
 import mmap
 import re
 from pathlib import Path
@@ -26,7 +24,7 @@ def read_release(program: Path) -> tuple[int, ...] | None:
         ):
             match = _MODULE.search(content)
             return None if match is None else tuple(map(int, match.groups()))
-    except (OSError, ValueError):  # an empty file cannot be mapped
+    except OSError, ValueError:  # an empty file cannot be mapped
         return None
 
 

@@ -1,7 +1,5 @@
 """Client of CometBFT's JSON-RPC server, used to broadcast transactions."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

@@ -7,8 +7,6 @@ The server does not interpret requests. A malformed one is answered with an exce
 connection. A handler error does the same and also calls `failed`, because CometBFT stops on it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable

@@ -7,8 +7,6 @@ A received snapshot is accepted only if its block hash matches the app hash that
 client has verified.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shutil

@@ -6,8 +6,6 @@ their authenticated links, so that at least one of them is honest. From there th
 verifies the snapshot's block against the signatures of more than two thirds of the voting weight.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random
@@ -16,7 +14,7 @@ import shutil
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import msgspec
 
@@ -37,7 +35,6 @@ TRUST_PERIOD = "876000h"
 REQUEST_BYTES_MAX = 4096
 _LOOPBACK = "127.0.0.1"
 
-_Answer = TypeVar("_Answer")
 _log = get_logger(__name__)
 
 
@@ -57,7 +54,7 @@ class _CommitResult(msgspec.Struct):
     signed_header: _SignedHeader
 
 
-def find_witnesses(answers: Mapping[str, _Answer], needed: int) -> list[str]:
+def find_witnesses[Answer](answers: Mapping[str, Answer], needed: int) -> list[str]:
     """Return the peers that gave the most common response, or [] if fewer than `needed` did."""
     for answer, count in Counter(answers.values()).most_common(1):
         if count >= needed:

@@ -1,7 +1,5 @@
 """A CometBFT validator: ledger, ABCI application, payload gossip and the CometBFT process."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Validator updates for CometBFT, excluding those that would halt the network."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.core.errors import InvariantError

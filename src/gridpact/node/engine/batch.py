@@ -5,8 +5,6 @@ Blocks are sealed as late as their validity allows. The ledger is an ordinary em
 killed process loses the open block, so nothing that serves real members may use this engine.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, closing

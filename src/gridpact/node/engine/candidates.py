@@ -1,7 +1,5 @@
 """Cache of decoded transactions and their signature checks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 from gridpact.core.codec import sha256

@@ -1,7 +1,5 @@
 """Market time, which block headers carry, and the checks of the clock that it comes from."""
 
-from __future__ import annotations
-
 import time
 
 from gridpact.ledger.app.application import Application

@@ -4,8 +4,6 @@ A receipt is returned only after its block is on disk. Finality is that of one d
 other engines add replication to the same application.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Sequence

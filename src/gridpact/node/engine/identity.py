@@ -1,7 +1,5 @@
 """Identification of the engine that created a ledger, and its initial engine state."""
 
-from __future__ import annotations
-
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.ledger.kernel.blocks import EngineState

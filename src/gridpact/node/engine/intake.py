@@ -4,8 +4,6 @@ All engines apply the same admission checks. Each admitted transaction gets exac
 receipt once its block is durable, or a rejection.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Iterator, Sequence

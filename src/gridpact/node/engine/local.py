@@ -1,7 +1,5 @@
 """Receipts, reads and proofs, shared by all engines that hold the ledger in their own process."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -4,15 +4,13 @@ Transactions are executed on submission. Nothing is signed, hashed into a tree o
 so a run cannot be proved, audited or continued.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import cast
 
 from nacl.bindings import crypto_sign_BYTES
 
-from gridpact.core.codec import Wire, WireType
+from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import LedgerResult, Verdict, uses_nonce
 from gridpact.ledger.app.application import Application, Candidate
@@ -107,11 +105,13 @@ class MemoryEngine:
         """Return all state entries with their keys."""
         return self._application.state.entries.items()
 
-    def read(self, series: str, line_type: type[WireType]) -> Sequence[WireType]:
+    def read[WireType: Wire](self, series: str, line_type: type[WireType]) -> Sequence[WireType]:
         """Return the personal records of one series, such as a bill's lines, in order."""
         return cast("list[WireType]", self._records[series])
 
-    def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
+    def lines[WireType: Wire](
+        self, series: str, length: int, line_type: type[WireType]
+    ) -> Sequence[WireType]:
         """Return all lines of a series, such as one bill; `length` is ignored."""
         return self.read(series, line_type)
 

@@ -1,7 +1,5 @@
 """The interface that every engine offers to the pipeline and to clients."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Protocol

@@ -4,8 +4,6 @@ It reads frames from standard input, each a count followed by key || digest || s
 and writes one byte per check. It exits when its input closes, which includes the parent's death.
 """
 
-from __future__ import annotations
-
 import os
 import struct
 import sys
@@ -22,7 +20,7 @@ def verify_signature(public_key: bytes, digest: bytes, signature: bytes) -> bool
     """Check that `signature` is by `public_key` over `digest`: Ed25519 as libsodium does."""
     try:
         crypto_sign_open(signature + digest, public_key)
-    except (BadSignatureError, ValueError):
+    except BadSignatureError, ValueError:
         return False
     return True
 

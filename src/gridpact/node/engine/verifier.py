@@ -3,8 +3,6 @@
 The worker is the script `signature_worker.py`, which imports nothing of ours and starts fast.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import sys

@@ -1,7 +1,5 @@
 """Detection of two processes that run under one validator's name."""
 
-from __future__ import annotations
-
 from collections import deque
 
 REPORTED_MS = 10 * 60_000

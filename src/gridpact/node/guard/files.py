@@ -1,7 +1,5 @@
 """The guard's memory on disk, in the signer's folder, which no backup restores."""
 
-from __future__ import annotations
-
 import os
 import struct
 import zlib
@@ -68,7 +66,7 @@ class StatementFiles:
             body = data[_HEAD.size : _HEAD.size + size]
             if zlib.crc32(body) == checksum:
                 return msgspec.msgpack.decode(body, type=list[Statement])
-        except (struct.error, msgspec.MsgspecError):
+        except struct.error, msgspec.MsgspecError:
             pass
         # The peers' next messages replace the contents, so this is no reason to stay down.
         _log.warning("damaged file is ignored", file=str(path))

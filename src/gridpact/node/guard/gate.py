@@ -5,8 +5,6 @@ views, which would make an old record look current. So the gate also holds back 
 lead to a vote.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Any

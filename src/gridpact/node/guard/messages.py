@@ -1,7 +1,5 @@
 """Messages between the signing guards of validators, on one channel of the peer connections."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec
@@ -69,6 +67,6 @@ def decode_message(data: bytes) -> Message | None:
     """Decode untrusted bytes; return None if they are malformed or from a later release."""
     try:
         message: Message = _decode(data)
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+    except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
         return None
     return message

@@ -1,7 +1,5 @@
 """The statements of the PBFT family and of Raft."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from typing import Any
 

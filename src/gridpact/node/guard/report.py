@@ -1,7 +1,5 @@
 """The state of a validator's signing guard, for health checks, alerts and `validator doctor`."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The guard in a running validator: its files, timers, log lines and peer connections."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

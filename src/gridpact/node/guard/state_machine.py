@@ -4,10 +4,9 @@ This is a pure state machine. Its host supplies messages and the time, sends `ta
 stores `shown` and the witness's memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from enum import Enum
+from itertools import batched
 from typing import Protocol
 
 from gridpact.node.guard.copies import REPORTED_MS, CopyDetector
@@ -189,8 +188,8 @@ class Guard:
 
     def share(self, statements: list[Statement]) -> None:
         """Send short statements to all peers."""
-        for start in range(0, len(statements), STATEMENTS_MAX):
-            self._broadcast(Share(statements[start : start + STATEMENTS_MAX]))
+        for batch in batched(statements, STATEMENTS_MAX):
+            self._broadcast(Share(list(batch)))
 
     # Rules
 

@@ -1,7 +1,5 @@
 """The validators and keys against which a running guard counts answers and checks signatures."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from itertools import count, takewhile
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A validator's record of its peers' signed statements, and the evidence of double signing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Annotated, Any
 

@@ -4,8 +4,6 @@ An error means that this validator cannot get a transaction committed. Everythin
 because a service manager may restart a node that reports an error, and that would not help.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import closing, suppress
@@ -132,7 +130,7 @@ def check_import(state: StoredState) -> Iterator[Condition]:
 def _read_reviewed_height(home: Path) -> int:
     try:
         return int((home / REVIEWED).read_bytes())
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return 0
 
 

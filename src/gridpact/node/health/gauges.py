@@ -1,7 +1,5 @@
 """A validator's gauges, which the alert rules in `data/alerts.yml` use."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import statistics

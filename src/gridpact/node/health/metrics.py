@@ -3,8 +3,6 @@
 A separate thread serves them at a configurable address. It changes nothing in the node.
 """
 
-from __future__ import annotations
-
 import json
 import socket
 import threading

@@ -1,7 +1,5 @@
 """The conditions that concern the office: its copy, and the decisions that wait for a partner."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from pathlib import Path

@@ -4,8 +4,6 @@ Conditions describe the whole consortium. A decision is pending only at the vali
 still answer it, so that an alarm ends with a partner's own answer.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterator

@@ -1,13 +1,11 @@
 """The state of a stored ledger, as the conditions read it."""
 
-from __future__ import annotations
-
 import time
 from typing import cast
 
 from msgspec.structs import replace
 
-from gridpact.core.codec import Wire, WireType, decode, encode
+from gridpact.core.codec import Wire, decode, encode
 from gridpact.ledger.days.checks import CHECK, NO_CHECK, MemberCheck
 from gridpact.ledger.rules.witness import get_witness
 from gridpact.node.engine.clock import compute_market_time_s
@@ -21,7 +19,7 @@ class StoredState:
         self.store, self.genesis = store, store.genesis
         self._values: dict[str, Wire | None] = {}
 
-    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+    def get[WireType: Wire](self, key: str, wire_type: type[WireType]) -> WireType | None:
         """Return the value under a key, or None."""
         if key not in self._values:
             encoded = self.store.encoded_value(key)

@@ -3,8 +3,6 @@
 Only monitoring uses the result. Consensus never reads it, so a false report changes no block.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

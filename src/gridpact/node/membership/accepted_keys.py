@@ -5,8 +5,6 @@ remain valid for them. It is closed by the first commit that the new key has sig
 no later view or height.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -125,6 +123,6 @@ def _is_until(data: bytes, until: tuple[int, int]) -> bool:
     try:
         fields: Any = msgspec.msgpack.decode(body_of(data), type=list[msgspec.Raw])
         view, height = (msgspec.msgpack.decode(field, type=int) for field in fields[1:3])
-    except (msgspec.MsgspecError, ValueError, RecursionError):
+    except msgspec.MsgspecError, ValueError, RecursionError:
         return False
     return view <= until[0] and height <= until[1]

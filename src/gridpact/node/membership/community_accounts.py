@@ -4,8 +4,6 @@ They are not in `node.json`, because members get that file for `verify`, and ear
 reject a key that they do not know.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from stdnum import iban

@@ -4,8 +4,6 @@ A ledger can be behind: it was restored, it is fetched again, or it is a newcome
 then name validators that were removed since, and lack those that can supply the missing blocks.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

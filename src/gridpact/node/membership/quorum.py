@@ -1,7 +1,5 @@
 """The quorum rule of each consensus engine."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Collection, Mapping
 from functools import partial

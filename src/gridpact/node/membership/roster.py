@@ -4,8 +4,6 @@ Under rules 6 only seats are peers, and `node.json` supplies just the keys that 
 older rules the ledger has no seats, and every member in `node.json` is a peer.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections import ChainMap
 from collections.abc import Callable, Collection

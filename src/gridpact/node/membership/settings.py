@@ -1,7 +1,5 @@
 """`node.json`: a validator's identity, its peers and their addresses."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path

@@ -5,12 +5,11 @@ root's key is in a sealed box for each reader. An unchanged part is reused, and 
 nothing else with it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
+from itertools import batched
 from pathlib import Path
 from typing import IO, Protocol
 
@@ -221,8 +220,8 @@ def read_copy(
             return piece.name, key.open(content) if piece.is_office_only else content
 
     with ThreadPoolExecutor(_READERS) as pool:  # A server answers several requests at once.
-        for first in range(0, len(pieces), _READ_AHEAD):
-            yield from pool.map(read_piece, pieces[first : first + _READ_AHEAD])
+        for batch in batched(pieces, _READ_AHEAD):
+            yield from pool.map(read_piece, batch)
 
 
 def _split_pages(files: Iterable[Sequence[Piece]]) -> Iterator[list[Piece]]:

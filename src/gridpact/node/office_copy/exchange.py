@@ -5,8 +5,6 @@ Whoever sees a newer one fetches the parts that it lacks from any holder. Frames
 announcements are repeated with each status report, and requests after a timeout.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import time

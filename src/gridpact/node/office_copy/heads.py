@@ -4,8 +4,6 @@ A copy is a tree of encrypted parts, each named by its hash. The head names the 
 office's signature covers every byte.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Annotated
 

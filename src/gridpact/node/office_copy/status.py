@@ -1,7 +1,5 @@
 """The state of the copy in the office's or a partner's folder, from a few small files."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from pathlib import Path
@@ -149,7 +147,7 @@ class _NodeName(msgspec.Struct):
 def _is_removed(home: Path, genesis: Genesis, state: StateReader) -> bool:
     try:
         name = msgspec.json.decode((home / NODE).read_bytes(), type=_NodeName).name
-    except (FileNotFoundError, msgspec.MsgspecError):  # The node reports damaged settings.
+    except FileNotFoundError, msgspec.MsgspecError:  # The node reports damaged settings.
         return False
     is_former = any(seat.name == name for seat in get_seats(genesis, state).former)
     return is_former or is_removal_recorded(home, genesis, name)

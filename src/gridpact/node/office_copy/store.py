@@ -5,15 +5,12 @@ that, so a crash leaves either the old copy or the new one. The first head that 
 kept as that day's generation.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, date, datetime
 from pathlib import Path
-from typing import TypeVar
 
 import msgspec
 
@@ -41,8 +38,6 @@ CHUNK_BYTES = 2**16
 LEAF_BYTES_MAX = CHUNK_BYTES + 256
 PART_BYTES_MAX = 2**19
 LOCK_WAIT_S = 60.0
-
-_State = TypeVar("_State")
 
 
 class Part(Wire, frozen=True):
@@ -142,7 +137,7 @@ class CopyStore:
     def _read_head(self, path: Path) -> SignedHead | None:
         try:
             signed = decode(SignedHead, path.read_bytes())
-        except (FileNotFoundError, CodecError):
+        except FileNotFoundError, CodecError:
             return None
         return signed if signed.is_valid(self.chain) else None
 
@@ -164,11 +159,11 @@ class CopyStore:
             (self.folder / SEALED).unlink(missing_ok=True)
             sync_folder(self.folder)
 
-    def read_state(self, name: str, state_type: type[_State]) -> _State | None:
+    def read_state[State](self, name: str, state_type: type[State]) -> State | None:
         """Read a JSON file of the store; None if it is missing or damaged."""
         try:
             return msgspec.json.decode((self.folder / name).read_bytes(), type=state_type)
-        except (FileNotFoundError, msgspec.MsgspecError):
+        except FileNotFoundError, msgspec.MsgspecError:
             return None
 
     def write_state(self, name: str, state: object) -> None:

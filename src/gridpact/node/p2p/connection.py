@@ -4,8 +4,6 @@ A connection knows nothing about members or certificates. Its owner validates th
 enables frame delivery.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """Counters of a validator's peer connections."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 

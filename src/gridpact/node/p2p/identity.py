@@ -4,8 +4,6 @@ There is no certificate authority. A certificate is valid if it is byte for byte
 a member, so its names, dates and key usages are never examined.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 import tempfile

@@ -1,7 +1,5 @@
 """The address on which a validator listens if its settings name only the one that it announces."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from functools import cache
@@ -17,7 +15,7 @@ def choose_listen_host(announced: str) -> str:
         return announced
     try:
         addresses = socket.getaddrinfo(announced, 0, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):  # Only the peers need to know the name.
+    except OSError, UnicodeError:  # Only the peers need to know the name.
         return ALL_IPV4
     family, *_, address = addresses[0]
     # Debian resolves a machine's own name to 127.0.1.1, where no peer could reach it.

@@ -6,8 +6,6 @@ never reordered within a connection, and their sender is identified by the certi
 their content.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random
@@ -240,7 +238,7 @@ class Mesh:
         loop = asyncio.get_running_loop()
         try:
             sock, _ = listener.accept()
-        except (BlockingIOError, InterruptedError, ConnectionAbortedError):
+        except BlockingIOError, InterruptedError, ConnectionAbortedError:
             return
         except OSError as error:
             text = f"no more sockets: {error.strerror}"

@@ -1,7 +1,5 @@
 """A single request for a peer's status, which leaves the peer's connections as they are."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from enum import Enum, auto
@@ -61,7 +59,7 @@ async def probe(peer: Member, context: ssl.SSLContext, chain: bytes, name: str) 
     except OSError as error:
         is_tls = isinstance(error, ssl.SSLError)
         return Probe(ProbeOutcome.NO_VALIDATOR, "no TLS 1.3" if is_tls else describe_failure(error))
-    except (CodecError, FrameError, LinkError):
+    except CodecError, FrameError, LinkError:
         return Probe(ProbeOutcome.NO_VALIDATOR, "an unreadable response")
     finally:
         writer.transport.abort()
@@ -73,7 +71,7 @@ async def _read_response(reader: asyncio.StreamReader) -> Probe:
         # In TLS 1.3 the client finishes its handshake before the server checks its certificate.
         hello = decode(Hello, (await read_frame(reader, FRAME_BYTES_MAX))[1:])
         frame = await read_frame(reader, FRAME_BYTES_MAX)
-    except (OSError, asyncio.IncompleteReadError):
+    except OSError, asyncio.IncompleteReadError:
         if hello is None:
             return Probe(ProbeOutcome.REFUSED)
         return Probe(ProbeOutcome.NO_VALIDATOR, "it sends no status", hello)

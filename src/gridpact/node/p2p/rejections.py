@@ -1,7 +1,5 @@
 """Countable reasons for rejecting or closing a peer connection."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 

@@ -4,8 +4,6 @@ The peers dial the original's address, so a copy gets none of their messages, an
 their guards that it is one. It only sees the original take over its connections again and again.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The listening socket of a mesh, and the translation of socket and TLS errors."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -6,8 +6,6 @@ keeps its connections open, so a validator can also request its peers' statuses.
 JSON, which ignores unknown fields, because the report must be readable between different releases.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

@@ -6,8 +6,6 @@ crash the task starts again. The list is in the ledger's folder, so that a ledge
 again from a peer, which may still have the data, is erased again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import Awaitable, Callable, Collection
@@ -51,7 +49,7 @@ def read_erased(ledger: Path) -> set[str]:
     """Return the members that this ledger's validator has erased from all its files."""
     try:
         return msgspec.json.decode((ledger / ERASED).read_bytes(), type=set[str])
-    except (FileNotFoundError, msgspec.MsgspecError):  # a damaged list only repeats the work
+    except FileNotFoundError, msgspec.MsgspecError:  # a damaged list only repeats the work
         return set()
 
 

@@ -5,8 +5,6 @@ state at that block as the new base. The database is rewritten only afterwards. 
 leaves a ledger that passes an audit, and repeating the command completes the erasure.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing

@@ -4,8 +4,6 @@ It includes the salts and the secret, with which the participant can open their 
 verify their proofs. Anyone else who obtains the file can do the same.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from enum import IntEnum
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Lookup of a participant's meters and of the transactions that concern the participant."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

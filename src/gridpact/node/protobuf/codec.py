@@ -4,15 +4,12 @@ Decoding is strict about wire types of known fields, lengths, ranges and UTF-8, 
 fields as the format requires. Malformed input raises `WireError` and nothing else.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import (
     Annotated,
     Any,
     ClassVar,
-    TypeVar,
     cast,
     get_args,
     get_origin,
@@ -71,9 +68,6 @@ def _describe_field(name: str, hint: Any) -> tuple[int, Field]:
     if get_origin(value_type) is Annotated:
         value_type, marks = value_type.__origin__, value_type.__metadata__ + marks
     return marks[-1], Field(name, value_type, _UNSIGNED in marks, repeated)
-
-
-MessageType = TypeVar("MessageType", bound=Message)
 
 
 def varint(value: int) -> bytes:
@@ -138,7 +132,7 @@ def encode_bytes_field(number: int, data: bytes) -> bytes:
     return varint(number << 3 | _BYTES) + prefix_length(data)
 
 
-def decode(message_type: type[MessageType], data: bytes) -> MessageType:
+def decode[MessageType: Message](message_type: type[MessageType], data: bytes) -> MessageType:
     """Decode a message.
 
     Raises:

@@ -1,7 +1,5 @@
 """The message types that ABCI and the remote signer's protocol share."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from gridpact.node.protobuf.codec import Message

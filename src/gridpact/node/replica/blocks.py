@@ -1,7 +1,5 @@
 """Blocks, and the messages that validators exchange outside the consensus protocol."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

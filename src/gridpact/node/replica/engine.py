@@ -6,8 +6,6 @@ transaction is forwarded again to the current leader until it is committed or re
 takes over that responsibility from another.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections import Counter, deque

@@ -1,7 +1,5 @@
 """Home folders of validators: membership, addresses, keys and the genesis file."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 

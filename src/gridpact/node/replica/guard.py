@@ -1,7 +1,5 @@
 """The signing guard of a validator that runs one of our replicas."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

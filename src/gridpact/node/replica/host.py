@@ -6,8 +6,6 @@ does not delay heartbeats. Any disk or signer failure stops the host, because a 
 continued would acknowledge state that is not durable.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

@@ -6,8 +6,6 @@ request, a new leader, a connection that opens or closes, or a peer that reports
 The fault simulator runs this class too, so new rules belong here and not in the host.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from gridpact.consensus.protocol import View

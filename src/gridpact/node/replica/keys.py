@@ -1,7 +1,5 @@
 """The signing keys that a replica must use and certify, according to the ledger's seats."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.consensus.engines import ENGINES, protocol_of

@@ -1,7 +1,5 @@
 """Removal of an erased member's payloads from a replica's write-ahead logs and traces."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.consensus.state_machine import Compact

@@ -4,8 +4,6 @@ The node that admitted a transaction keeps it and forwards it again. The mempool
 silently drop transactions when it is full or when they are invalid.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from gridpact.core.model import Verdict

@@ -1,7 +1,5 @@
 """Assembly of a validator's network thread: signer, log, replica, host and peer connections."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AsyncExitStack
 from functools import partial

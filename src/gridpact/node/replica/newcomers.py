@@ -4,8 +4,6 @@ If the genesis has seats, a folder needs nothing else. Otherwise `node.json` lis
 and each validator polls it for new members. Other changes to it take effect at the next start.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

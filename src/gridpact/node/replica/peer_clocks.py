@@ -4,8 +4,6 @@ Raft followers do not validate blocks, so the leader itself must check that a ma
 time. On the other engines the comparison only feeds the health report.
 """
 
-from __future__ import annotations
-
 import statistics
 
 from gridpact.consensus.quorum import majority

@@ -1,7 +1,5 @@
 """Validation of other validators' proposals before the replica votes on them."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 

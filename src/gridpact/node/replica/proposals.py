@@ -3,8 +3,6 @@
 A follower forwards its admitted transactions to the leader, which builds blocks from its mempool.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Iterator
 

@@ -3,8 +3,6 @@
 The leader responds only after a quorum has confirmed that it is still the leader.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Effects that depend on records run only after `persist` has returned. A disk or 
 the host, because the replica would otherwise acknowledge state that is not durable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from gridpact.consensus.protocol import Position, Promises

@@ -5,8 +5,6 @@ executed if its parent is the tip and it has all its payloads, and skipped other
 come from deposed leaders, and from the log replaying executed blocks after a restart.
 """
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from typing import cast

@@ -1,7 +1,5 @@
 """Log compaction policy: recent committed blocks are retained for slightly lagging followers."""
 
-from __future__ import annotations
-
 from gridpact.consensus.state_machine import Compact
 from gridpact.core.codec import encode
 from gridpact.node.replica.blocks import Point

@@ -3,8 +3,6 @@
 The ledger requests them when participation affects scores, and only the leader knows them.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.ledger.rules.keys import Participation, participation_key

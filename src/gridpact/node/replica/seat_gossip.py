@@ -5,8 +5,6 @@ would reject it, and never get the block that says so. Any peer therefore tells 
 determine connections and keys; votes are counted only by the configuration in the log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -5,8 +5,6 @@ replica has verified the signatures of both. Each record in turn names its propo
 so trust extends backwards through records that any peer supplies.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Sequence

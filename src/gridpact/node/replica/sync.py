@@ -7,8 +7,6 @@ partitioned, but are believed. If the ledger's block hash differs from the log's
 stops.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import Callable

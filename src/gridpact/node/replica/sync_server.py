@@ -1,7 +1,5 @@
 """Responses to validators that catch up: blocks, records, commit proofs and snapshots."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import tempfile

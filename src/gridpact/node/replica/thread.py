@@ -5,8 +5,6 @@ on each other and never block on each other. Calls to the application's loop are
 wake-up, because the loop's wake-up pipe is small and a signal is lost when it is full.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import threading

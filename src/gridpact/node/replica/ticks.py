@@ -1,7 +1,5 @@
 """The pace of an engine's periodic work: twice a second while there is any, otherwise none."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Callable

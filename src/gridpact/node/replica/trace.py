@@ -5,8 +5,6 @@ file is not synced, so a power failure may lose the last steps. Traces are only 
 write fails or the size limit is reached, recording stops and the validator continues.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from itertools import count

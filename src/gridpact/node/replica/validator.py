@@ -1,7 +1,5 @@
 """A validator process: signer, write-ahead log, peer connections, replica, ledger and RPC."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from pathlib import Path

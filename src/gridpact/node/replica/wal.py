@@ -5,8 +5,6 @@ acknowledged, and the next start truncates it. Corruption anywhere else cannot c
 such a file is rejected, as is the log of another replica or chain.
 """
 
-from __future__ import annotations
-
 import os
 import struct
 import zlib

@@ -5,15 +5,13 @@ transaction has a nonce, so it is never executed twice. A receipt comes from a n
 holds the block.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TypeVar, cast
+from typing import cast
 
 from gridpact.core.codec import Wire, decode, sha256
 from gridpact.core.errors import InputError, Problem
@@ -43,7 +41,6 @@ KNOWN_MAX = 1000
 """Maximum remembered transactions with a used nonce, which are resubmitted on failover."""
 _FULL = int(Verdict.MEMPOOL_FULL)
 
-AnswerType = TypeVar("AnswerType", bound=api.Answer)
 Item = tuple[bytes, bytes]
 """(envelope, sealed payload)"""
 _Submission = tuple[Item, asyncio.Future[Verdict]]
@@ -224,7 +221,9 @@ class RemoteEngine:
     async def _request_values(self, keys: list[str]) -> api.StateValues:
         return await self._ask(api.StateValues, partial(api.Values, keys=keys))
 
-    async def _ask(self, kind: type[AnswerType], make: Callable[[int], api.Request]) -> AnswerType:
+    async def _ask[AnswerType: api.Answer](
+        self, kind: type[AnswerType], make: Callable[[int], api.Request]
+    ) -> AnswerType:
         """Send an idempotent request, retrying after a disconnect."""
         while True:
             connection = await self._open()
@@ -337,7 +336,7 @@ def _type_of(key: str) -> type[Wire]:
     return LEAVES[key.partition("/")[0]].wire_type
 
 
-def expect_answer(kind: type[AnswerType], answer: api.Answer) -> AnswerType:
+def expect_answer[AnswerType: api.Answer](kind: type[AnswerType], answer: api.Answer) -> AnswerType:
     """Return a response of the expected type, or raise the error that the node reported."""
     if isinstance(answer, api.Failure):
         if answer.where:

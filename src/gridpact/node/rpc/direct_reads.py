@@ -6,8 +6,6 @@ validator may be behind. Its own writes need no wait, because a validator return
 after it has executed the block.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Sequence
 from functools import partial

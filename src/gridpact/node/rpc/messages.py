@@ -4,10 +4,7 @@ Each message is a frame with a MessagePack array. Only the user that runs the no
 socket, and transactions are signed, so there is no further authentication.
 """
 
-from __future__ import annotations
-
 import asyncio
-from typing import TypeVar
 
 import msgspec
 
@@ -221,7 +218,6 @@ Answer = (
     | Failure
     | Acknowledgements
 )
-Said = TypeVar("Said")
 _encoder = msgspec.msgpack.Encoder()
 REQUESTS: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)
 ANSWERS: msgspec.msgpack.Decoder[Answer] = msgspec.msgpack.Decoder(Answer)
@@ -232,7 +228,7 @@ def encode_frame(message: _Message) -> bytes:
     return frame(_encoder.encode(message), MESSAGE_BYTES_MAX)
 
 
-async def read(reader: asyncio.StreamReader, expected: msgspec.msgpack.Decoder[Said]) -> Said:
+async def read[Said](reader: asyncio.StreamReader, expected: msgspec.msgpack.Decoder[Said]) -> Said:
     """Wait for the next message.
 
     Args:

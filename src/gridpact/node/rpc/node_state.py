@@ -1,7 +1,5 @@
 """A blocking request for a validator's state, for programs that monitor it."""
 
-from __future__ import annotations
-
 import socket
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Server of a node's local RPC API."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno

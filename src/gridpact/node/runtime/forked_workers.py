@@ -1,7 +1,5 @@
 """Workers that a command forks after its imports, which each new interpreter would repeat."""
 
-from __future__ import annotations
-
 import gc
 import multiprocessing
 import os
@@ -13,10 +11,7 @@ from concurrent.futures import ProcessPoolExecutor, as_completed
 from contextlib import contextmanager
 from contextvars import ContextVar
 from multiprocessing.process import BaseProcess
-from typing import TypeVar, cast
-
-Item = TypeVar("Item")
-Value = TypeVar("Value")
+from typing import cast
 
 _pool: ContextVar[ProcessPoolExecutor | None] = ContextVar("pool", default=None)
 
@@ -58,7 +53,9 @@ def has_forks() -> bool:
     return _pool.get() is not None
 
 
-def map_on_forks(function: Callable[[Item], Value], items: Iterable[Item]) -> Iterator[Value]:
+def map_on_forks[Item, Value](
+    function: Callable[[Item], Value], items: Iterable[Item]
+) -> Iterator[Value]:
     """Call a function with each item on the forked workers, and yield the results as they arrive.
 
     Raises:

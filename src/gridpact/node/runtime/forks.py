@@ -5,18 +5,14 @@ pool cannot be restarted, and nobody can ask whether it has started. A child tha
 module therefore leaves its queries to a new interpreter.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import subprocess
 import sys
 from collections.abc import Callable
-from typing import TypeVar, cast
+from typing import cast
 
 from gridpact.core.errors import InputError, Problem, invariant
-
-Value = TypeVar("Value")
 
 _PROGRAM = (
     "import pickle, sys; sys.path[:] = pickle.load(sys.stdin.buffer); "
@@ -33,7 +29,7 @@ def has_inherited_polars() -> bool:
     return "polars" in _inherited
 
 
-def call_in_new_process(function: Callable[..., Value], *arguments: object) -> Value:
+def call_in_new_process[Value](function: Callable[..., Value], *arguments: object) -> Value:
     """Call a module's function in a new interpreter; arguments and result are pickled.
 
     Raises:

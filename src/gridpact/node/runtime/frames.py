@@ -4,19 +4,14 @@ An oversized frame is rejected on its length prefix, before its body is buffered
 caller's job: a socket timeout, `asyncio.timeout`, or a timer while `FrameReader.begun` is true.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from typing import TypeVar
 
 from gridpact.core.errors import GridpactError
 
 LENGTH_BYTES = 4
 READ_BYTES = 1 << 16
-
-Part = TypeVar("Part")
 
 
 class FrameError(GridpactError):
@@ -49,7 +44,7 @@ def read_length(data: bytearray, at: int) -> tuple[int, int] | None:
     return (int.from_bytes(data[at:end], "big"), end) if len(data) >= end else None
 
 
-def in_parts(
+def in_parts[Part](
     items: Iterable[Part], size_of: Callable[[Part], int], bytes_max: int, most: int = sys.maxsize
 ) -> Iterator[list[Part]]:
     """Split items into batches that each fit one message.

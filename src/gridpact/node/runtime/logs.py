@@ -1,7 +1,5 @@
 """A node's log: one JSON object a line, on standard error."""
 
-from __future__ import annotations
-
 import logging
 import sys
 

@@ -1,16 +1,10 @@
 """Event loops that start and end within one call."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from functools import partial, wraps
-from typing import ParamSpec, TypeVar
-
-Arguments = ParamSpec("Arguments")
-Answer = TypeVar("Answer")
 
 
 def _is_loop_running() -> bool:
@@ -22,7 +16,9 @@ def _is_loop_running() -> bool:
     return True
 
 
-def starts_a_loop(work: Callable[Arguments, Answer]) -> Callable[Arguments, Answer]:
+def starts_a_loop[**Arguments, Answer](
+    work: Callable[Arguments, Answer],
+) -> Callable[Arguments, Answer]:
     """Let a function call `asyncio.run` even if a loop is already running, as in a notebook.
 
     The whole call then runs in another thread, because SQLite connections are bound to one thread.

@@ -1,19 +1,15 @@
 """Local addresses: free TCP ports, Unix socket paths and errors for unavailable addresses."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os
 import socket
-import sys
 import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from random import SystemRandom
-from typing import Any
 
 from gridpact.core.errors import GridpactError
 
@@ -116,10 +112,11 @@ class OwnerServer(ABC):
 
     async def start(self, path: Path) -> None:
         """Start listening, replacing any stale socket file from a killed process."""
-        # From 3.13, asyncio would look up the bound address, which `unix_address` has released.
-        options: dict[str, Any] = {"cleanup_socket": False} if sys.version_info >= (3, 13) else {}
         listener = _bind_for_owner(path)
-        self._server = await asyncio.start_unix_server(self._serve, sock=listener, **options)
+        # For its own cleanup, asyncio would look up the address that `unix_address` has released.
+        self._server = await asyncio.start_unix_server(
+            self._serve, sock=listener, cleanup_socket=False
+        )
         self._path = path
 
     async def close(self) -> None:

@@ -1,7 +1,5 @@
 """Permission check of a validator's private key files."""
 
-from __future__ import annotations
-
 import shlex
 import stat
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A process pool whose lifetime is bound to one command."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager

@@ -1,11 +1,8 @@
 """The node's client for the signer's Unix socket, and verification of peers' signatures."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TypeVar
 
 import msgspec
 
@@ -21,9 +18,6 @@ from gridpact.node.signer.folder import SOCKET
 from gridpact.node.signer.replica_signer import WITHHELD, Begun
 
 _encode = msgspec.msgpack.Encoder().encode
-_Expected = TypeVar(
-    "_Expected", wire.HelloResponse, wire.BeginResponse, wire.AdvanceResponse, wire.SignResponse
-)
 
 
 class SignerClient:
@@ -74,7 +68,9 @@ class SignerClient:
         """Disconnect, so that the signer can serve another process."""
         self._connection.close()
 
-    def _ask(self, request: wire.Request, expected: type[_Expected]) -> _Expected:
+    def _ask[
+        Expected: (wire.HelloResponse, wire.BeginResponse, wire.AdvanceResponse, wire.SignResponse)
+    ](self, request: wire.Request, expected: type[Expected]) -> Expected:
         try:
             self._channel.send(request)
             answer = self._channel.receive()

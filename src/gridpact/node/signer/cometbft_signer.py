@@ -5,8 +5,6 @@ same signature. In addition, a validator whose first request is more than one he
 to be restored from an older copy, and gets no signature until an operator allows it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from hashlib import sha256

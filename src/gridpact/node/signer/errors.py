@@ -1,7 +1,5 @@
 """Errors for a signer that rejects a request or is unreachable."""
 
-from __future__ import annotations
-
 from gridpact.core.errors import GridpactError, StoreError
 
 

@@ -3,8 +3,6 @@
 The folder is excluded from node backups, because an older copy would allow double-signing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass

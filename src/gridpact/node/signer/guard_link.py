@@ -4,8 +4,6 @@ CometBFT talks to the signer directly, so the node cannot filter its requests. T
 reads the guard's verdict from files, and reports each signature to the node's datagram socket.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 from pathlib import Path

@@ -3,8 +3,6 @@
 All keys share one sign state, so a rotation cannot lead to two votes for one position.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.core.files import sync_folder

@@ -5,8 +5,6 @@ Unencrypted keys are for tests and single-machine networks, and are written only
 never appear in logs, errors or `repr`.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Callable

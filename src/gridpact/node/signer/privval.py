@@ -3,13 +3,10 @@
 Messages are length-prefixed protocol buffers.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable
 from pathlib import Path
 from select import select
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -55,7 +52,6 @@ DIAL_EVERY_S = 0.1
 ANSWER_WAITS_S = 5.0
 _STEPS = {PREVOTE_TYPE: PREVOTE, PRECOMMIT_TYPE: PRECOMMIT}
 
-_Signable = TypeVar("_Signable", Vote, Proposal)
 _log = get_logger(__name__)
 
 
@@ -155,13 +151,13 @@ class CometbftService:
             return SignedProposalResponse(error=_error(refusal))
         return SignedProposalResponse(signed)
 
-    def _sign_message(
+    def _sign_message[Signable: (Vote, Proposal)](
         self,
-        message: _Signable,
+        message: Signable,
         chain_id: str,
         step: int,
-        covered: Callable[[str, _Signable], bytes],
-    ) -> _Signable:
+        covered: Callable[[str, Signable], bytes],
+    ) -> Signable:
         """Return the vote or proposal with its signature and the timestamp that was signed."""
         self._check_chain_id(chain_id)
         if {len(message.block_id.hash), len(message.block_id.parts.hash)} - {
@@ -170,7 +166,7 @@ class CometbftService:
         }:  # as CometBFT does
             raise SignerRefusedError("a hash must be absent or 32 bytes long")
 
-        def with_time(time: Time) -> _Signable:
+        def with_time(time: Time) -> Signable:
             return replace(message, timestamp=Timestamp(*time))
 
         stated = (message.timestamp.seconds, message.timestamp.nanos)

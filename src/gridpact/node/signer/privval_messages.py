@@ -4,8 +4,6 @@ Field numbers follow the public interface definition. The canonical sign bytes u
 fields, which no other message here needs, so they are encoded by hand below.
 """
 
-from __future__ import annotations
-
 import struct
 from typing import Annotated
 

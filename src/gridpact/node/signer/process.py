@@ -1,7 +1,5 @@
 """Running a signer, either in this process or as a child process of a node."""
 
-from __future__ import annotations
-
 import argparse
 import signal
 import socket

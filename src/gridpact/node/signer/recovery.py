@@ -3,12 +3,9 @@
 They are human-readable files beside the sign state, which itself never moves back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from time import time
-from typing import TypeVar
 
 import msgspec
 
@@ -54,9 +51,6 @@ class Rollback(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The accepted signatures. Nothing is ever signed at or below them again."""
     position: str = ""
     """The furthest of them, in words."""
-
-
-_Mark = TypeVar("_Mark", Behind, Permission, Rollback)
 
 
 def read_rollback(folder: Path) -> Rollback:
@@ -128,7 +122,7 @@ class Recovery:
         sync_folder(self._folder)
 
 
-def _read(path: Path, mark_type: type[_Mark]) -> _Mark | None:
+def _read[Mark: (Behind, Permission, Rollback)](path: Path, mark_type: type[Mark]) -> Mark | None:
     try:
         return msgspec.json.decode(path.read_bytes(), type=mark_type)
     except FileNotFoundError:

@@ -6,8 +6,6 @@ durable. The host calls `advance` after syncing its log, and before it counts it
 anything. The protocol defines which messages conflict; see `Promises`.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Any
 

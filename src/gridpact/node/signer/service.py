@@ -1,7 +1,5 @@
 """The signer's Unix socket server, which serves one host at a time and requests in sequence."""
 
-from __future__ import annotations
-
 import socket
 from pathlib import Path
 from select import select
@@ -94,7 +92,7 @@ class SignerService:
             caller.send(self._reply(caller, caller.receive()))
             while caller.has_more:
                 caller.send(self._reply(caller, caller.receive()))
-        except (OSError, msgspec.MsgspecError, FrameError):
+        except OSError, msgspec.MsgspecError, FrameError:
             return False
         return True
 

@@ -5,14 +5,11 @@ number. A write replaces the older slot and takes effect only once it is synced.
 locks it, so that two signers cannot share a key.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import struct
 import time
 from pathlib import Path
-from typing import Generic, TypeVar
 
 import msgspec
 
@@ -29,7 +26,6 @@ _TAG = b"gridpact/position/v1"
 _HEAD = struct.Struct(">32sQH")
 _BODY = struct.Struct(">QH")
 
-Position = TypeVar("Position", bound=msgspec.Struct)
 _log = get_logger(__name__)
 
 
@@ -46,7 +42,7 @@ def create_position(path: Path, first: msgspec.Struct) -> None:
     write_atomically(path, b"".join(slots), OWNER_ONLY)
 
 
-def read_position(path: Path, position_type: type[Position]) -> Position:
+def read_position[Position: msgspec.Struct](path: Path, position_type: type[Position]) -> Position:
     """Read the sign state without locking the file.
 
     Raises:
@@ -59,7 +55,7 @@ def read_position(path: Path, position_type: type[Position]) -> Position:
     return _newest(path, data, position_type)[1]
 
 
-class PositionFile(Generic[Position]):
+class PositionFile[Position: msgspec.Struct]:
     """An open and locked sign state file.
 
     Args:
@@ -133,7 +129,9 @@ def _slot(number: int, payload: bytes) -> bytes:
     return hashlib.sha256(_TAG + body).digest() + body
 
 
-def _newest(path: Path, data: bytes, position_type: type[Position]) -> tuple[int, Position]:
+def _newest[Position: msgspec.Struct](
+    path: Path, data: bytes, position_type: type[Position]
+) -> tuple[int, Position]:
     """Return the sequence number and position of the newest intact slot."""
     intact: list[tuple[int, bytes]] = []
     for offset in range(0, SLOTS * SLOT_BYTES, SLOT_BYTES):

@@ -1,7 +1,5 @@
 """Signed statements, and the order in which a correct validator makes them."""
 
-from __future__ import annotations
-
 from typing import Annotated, NamedTuple, Protocol
 
 import msgspec

@@ -3,10 +3,8 @@
 Each message is a frame with a MessagePack array; every request has one answer.
 """
 
-from __future__ import annotations
-
 import socket
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -78,10 +76,9 @@ class ErrorResponse(msgspec.Struct, frozen=True, array_like=True, tag=5):
 
 
 Answer = HelloResponse | BeginResponse | AdvanceResponse | SignResponse | ErrorResponse
-Incoming = TypeVar("Incoming")
 
 
-class Channel(Generic[Incoming]):
+class Channel[Incoming]:
     """One end of a connection.
 
     Args:

@@ -1,7 +1,5 @@
 """Verification of archived entries against the roots in the state, for audits and snapshots."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from itertools import groupby
 from typing import cast

@@ -1,7 +1,5 @@
 """The table of archived entries. It is created with the first, so other ledgers stay unchanged."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """The base state: the checkpoint from which a ledger is replayed if earlier blocks cannot be."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from gridpact.core.errors import InputError, StoreError
@@ -67,7 +65,7 @@ def _read_entries(
                 leaf.group(key)  # The state would fail on a key that lacks a segment.
         except SnapshotError as error:
             report(f"base: {error}")
-        except (ValueError, IndexError):
+        except ValueError, IndexError:
             report(f"base: the key {key!r} is malformed")
         else:
             if is_public == (leaf.privacy is Privacy.PUBLIC):

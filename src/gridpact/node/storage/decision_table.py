@@ -1,7 +1,5 @@
 """The table of commit proofs, created with the first proof because most engines have none."""
 
-from __future__ import annotations
-
 import sqlite3
 
 TABLE = "decision_proofs"

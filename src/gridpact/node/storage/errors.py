@@ -1,7 +1,5 @@
 """Errors of SQLite and of the operating system, as messages with a remedy."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sqlite3

@@ -1,7 +1,5 @@
 """The first state: the public entries from which blocks without payloads are verified."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

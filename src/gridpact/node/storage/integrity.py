@@ -6,8 +6,6 @@ peers, the archive, the lines of bills and the pages of a large file are left to
 `gridpact ledger audit`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path

@@ -8,8 +8,6 @@ The table of packs is created with the first pack. That raises the store's versi
 older release would overlook these lines.
 """
 
-from __future__ import annotations
-
 import sqlite3
 import zlib
 from collections import defaultdict
@@ -110,7 +108,7 @@ def _unpack(owner: str, series: str, first: int, count: int, data: bytes) -> lis
                 )
                 for n, value in enumerate(values)
             ]
-    except (zlib.error, msgspec.MsgspecError, TypeError):  # SQLite does not enforce types.
+    except zlib.error, msgspec.MsgspecError, TypeError:  # SQLite does not enforce types.
         pass
     raise sqlite3.DatabaseError(f"the documents of {series!r} from {first} on cannot be unpacked")
 

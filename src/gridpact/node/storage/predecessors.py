@@ -1,7 +1,5 @@
 """The frozen ledgers that a ledger continues. They are stored beside it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Queries that read a large table one row at a time, for audits and exports."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from gridpact.ledger.kernel.archive import ArchivedEntry

@@ -1,7 +1,5 @@
 """The types in which the ledger's tables return their rows."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

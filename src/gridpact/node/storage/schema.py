@@ -1,7 +1,5 @@
 """Schema of the ledger's database; `docs/reference/ledger-folder.md` describes the columns."""
 
-from __future__ import annotations
-
 import sqlite3
 from functools import cache
 

@@ -4,8 +4,6 @@ A restore verifies and stores each piece as it arrives, in a hidden folder. That
 name only after every root and the file's checksum have matched.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager

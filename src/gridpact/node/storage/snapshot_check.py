@@ -3,8 +3,6 @@
 Hashes that are needed at the end wait in a temporary database. It gets no personal value or salt.
 """
 
-from __future__ import annotations
-
 import hashlib
 import sqlite3
 from collections import defaultdict

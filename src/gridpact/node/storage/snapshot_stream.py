@@ -4,11 +4,9 @@ Its readers are generators that yield when they need the next piece. So the same
 a peer's responses and CometBFT's calls, and holds one piece at a time.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Generator
-from typing import Any, TypeVar
+from typing import Any
 
 from gridpact.core.codec import CodecError, decode
 from gridpact.ledger.kernel.snapshots import HEADER_BYTES, SnapshotError, read_header
@@ -17,8 +15,7 @@ ITEM_BYTES_MAX = 2**26
 """Limit on one row or the genesis, so that a forged length cannot fill the memory."""
 BATCH_ROWS = 2_000
 
-_Item = TypeVar("_Item")
-Reader = Generator[None, None, _Item]
+type Reader[Item] = Generator[None, None, Item]
 
 # MessagePack's type bytes, as far as snapshots use them.
 _FIXARRAY, _FIXSTR, _ARRAY16, _ARRAY32 = 0x90, 0xA0, 0xDC, 0xDD
@@ -88,11 +85,13 @@ class SnapshotStream:
             raise SnapshotError(f"malformed: expected an array, found 0x{header.hex()}")
         return count
 
-    def read_item(self, item_type: type[_Item]) -> Reader[_Item]:
+    def read_item[Item](self, item_type: type[Item]) -> Reader[Item]:
         """Read one scalar, or one struct of scalars."""
         return (yield from self._read_batch(item_type, 1))[0]
 
-    def read_list(self, row_type: type[_Item], add: Callable[[list[_Item]], None]) -> Reader[None]:
+    def read_list[Item](
+        self, row_type: type[Item], add: Callable[[list[Item]], None]
+    ) -> Reader[None]:
         """Read a list, and pass its rows to `add` in batches."""
         left = yield from self.read_length()
         while left:
@@ -107,7 +106,7 @@ class SnapshotStream:
         if self._unread:
             raise SnapshotError("malformed: bytes follow its last row")
 
-    def _read_batch(self, item_type: type[_Item], count_max: int) -> Reader[list[_Item]]:
+    def _read_batch[Item](self, item_type: type[Item], count_max: int) -> Reader[list[Item]]:
         count, size = _measure_items(self._unread, count_max)
         while not count:
             yield from self._wait_for(len(self._unread) + 1)

@@ -4,8 +4,6 @@ The bytes equal the canonical encoding of a `Snapshot`: every struct and list is
 array, whose items follow its length.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shutil
@@ -13,7 +11,7 @@ import sqlite3
 import tempfile
 from collections.abc import Callable, Iterable
 from contextlib import closing
-from itertools import islice
+from itertools import batched
 from typing import TYPE_CHECKING, BinaryIO
 
 import msgspec
@@ -187,8 +185,8 @@ class _Writer:
 
     def _write_items(self, items: Iterable[object]) -> None:
         encoded = map(msgspec.msgpack.encode, items)
-        while batch := b"".join(islice(encoded, _BATCH_ROWS)):
-            self._write(batch)
+        for batch in batched(encoded, _BATCH_ROWS):
+            self._write(b"".join(batch))
 
     def _write(self, data: bytes) -> None:
         self._file.write(data)

@@ -1,7 +1,5 @@
 """Queries for parts of the live state and of the archive, for readers that need no more."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ receipts and height. Rows have sequential ids and an index on hashes, because ha
 keys would scatter every write. `docs/reference/ledger-folder.md` describes the columns.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

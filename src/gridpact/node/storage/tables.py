@@ -1,7 +1,5 @@
 """Read access to the ledger's tables; `store` writes them."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import sqlite3

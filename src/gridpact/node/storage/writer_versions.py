@@ -4,8 +4,6 @@ No hash covers this table. An older ledger gains it when it is first opened for 
 earlier writers remain unknown.
 """
 
-from __future__ import annotations
-
 import sqlite3
 
 import msgspec

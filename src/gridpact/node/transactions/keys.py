@@ -1,7 +1,5 @@
 """Keys of simulated members, derived from the scenario's seed and marked as unsafe."""
 
-from __future__ import annotations
-
 from nacl.bindings import crypto_sign_seed_keypair
 
 from gridpact.core.codec import tagged_hash

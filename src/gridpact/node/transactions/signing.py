@@ -1,7 +1,5 @@
 """The one place that counts nonces, numbers barriers and signs transactions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

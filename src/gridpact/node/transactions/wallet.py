@@ -1,7 +1,5 @@
 """Construction of transactions: nonce tracking, payload sealing and signing."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from nacl.bindings import crypto_sign, crypto_sign_BYTES

@@ -1,7 +1,5 @@
 """A community's anchors on its parent chain, and their comparison with a ledger."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 from datetime import UTC, date, datetime
@@ -10,7 +8,7 @@ from typing import Annotated, NamedTuple
 
 import msgspec
 
-from gridpact.core.codec import Hash, Name, Natural, PublicKey, WireType, decode
+from gridpact.core.codec import Hash, Name, Natural, PublicKey, Wire, decode
 from gridpact.core.model import Party
 from gridpact.ledger.anchoring.communities import (
     BLOCK_ANCHOR,
@@ -160,7 +158,7 @@ def summarize_ledgers(parent: LedgerStore) -> Iterator[LedgerSummary]:
             yield LedgerSummary(name, is_active, ledger.chain, ledger.restores, len(kept), latest)
 
 
-def _read(parent: LedgerStore, key: str, wire_type: type[WireType]) -> WireType:
+def _read[WireType: Wire](parent: LedgerStore, key: str, wire_type: type[WireType]) -> WireType:
     return decode(wire_type, parent.encoded_value(key) or b"")
 
 

@@ -1,7 +1,5 @@
 """Anchoring a child chain in its parent chain: new anchors, rewrite detection and proofs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ with the stored ones, and money, escrow and energy are balanced at each barrier.
 erased, replay starts at a later state, the base, and `history` checks the blocks before it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from contextlib import closing

@@ -5,12 +5,10 @@ exists from the audit's start. Deleting the draft stops that audit, and keeps it
 state that is older than an erasure.
 """
 
-from __future__ import annotations
-
 import os
 import struct
 from collections.abc import Iterator
-from itertools import islice
+from itertools import batched
 from pathlib import Path
 from tempfile import mkstemp
 from typing import BinaryIO, cast
@@ -72,7 +70,7 @@ def write_draft(draft: Path, checkpoint: Checkpoint, store: LedgerTables) -> Non
     with draft.open("r+b") as file:
         _write_frame(file, checkpoint)
         rows = (row[:3] for row in stream_state(store, "state"))
-        while frame := list(islice(rows, FRAME_ROWS)):
+        for frame in batched(rows, FRAME_ROWS):
             _write_frame(file, frame)
         file.flush()
         os.fsync(file.fileno())

@@ -4,8 +4,6 @@ It can only confirm a ledger. At any doubt a full audit decides, so a damaged or
 checkpoint raises no false alarm, and violations are described in one place.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Container, Sequence
 from contextlib import closing, suppress

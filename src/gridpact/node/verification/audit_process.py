@@ -3,8 +3,6 @@
 The child is this module. It writes lines of JSON: its progress, and at last its report.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The result of an audit."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from gridpact.node.storage.writer_versions import Writer

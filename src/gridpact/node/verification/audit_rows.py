@@ -1,7 +1,5 @@
 """Comparison of the stored state, archive and bill lines with a replay, in bounded memory."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 
 from gridpact.core.codec import Wire

@@ -1,7 +1,5 @@
 """Online backup of a ledger or another SQLite database."""
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 from typing import TYPE_CHECKING

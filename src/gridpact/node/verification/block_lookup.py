@@ -5,8 +5,6 @@ energy. The times and heights that a document claims can turn "cannot be confirm
 rejection, but never into a confirmation.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from datetime import UTC, date, datetime
 from enum import StrEnum

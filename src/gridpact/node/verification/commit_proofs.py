@@ -5,8 +5,6 @@ proves its parent's hash. With the validators' keys, a verifier obtains a truste
 against which all other proofs can be checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Literal
@@ -109,7 +107,7 @@ def select_valid_proofs(
             continue
         try:
             complete = complete_from(trusted.engine, valid | {header.height: proof}, header.height)
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
             break
         subject = header_hash(header)
         if not protocol.proves(complete, subject, trusted.chain, trusted.members, trusted.keys):

@@ -7,8 +7,6 @@ barriers' verdicts on deferred transactions. Effects on accounts are not checked
 state must match the root in the last of these records.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 
 import msgspec

@@ -1,7 +1,5 @@
 """Generation of Merkle proofs from a ledger."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from gridpact.core.codec import encode

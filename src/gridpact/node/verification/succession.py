@@ -1,7 +1,5 @@
 """The audit of the link between a successor chain and its frozen predecessor."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from gridpact.core.codec import decode

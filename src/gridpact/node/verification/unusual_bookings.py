@@ -4,13 +4,11 @@ Before rules 7, nothing stops one key from moving any amount. The search therefo
 limit to the past, and names what would have needed a second validator.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from msgspec.structs import replace
 
-from gridpact.core.codec import WireType, decode
+from gridpact.core.codec import Wire, decode
 from gridpact.core.model import Bill, Verdict
 from gridpact.core.text.amounts import money_with_code
 from gridpact.ledger.days.types import Issued, IssueDocuments
@@ -69,7 +67,7 @@ class _State:
 
     store: LedgerTables
 
-    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+    def get[WireType: Wire](self, key: str, wire_type: type[WireType]) -> WireType | None:
         # Today's rules would hold the past to a VAT status that nobody had to record then.
         is_built = key.partition("/")[0] in ("bookings", "series", "approvals", RULES)
         encoded = None if is_built else self.store.encoded_value(key)

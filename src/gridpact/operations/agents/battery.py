@@ -1,7 +1,5 @@
 """A real member's battery: its description, and the state of charge that the home reports."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec

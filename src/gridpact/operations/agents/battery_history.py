@@ -4,8 +4,6 @@ The meter shows the home and its battery together. The change of the reported st
 the battery's part, so a forecast does not mistake earlier plans for the home's habits.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from typing import NamedTuple

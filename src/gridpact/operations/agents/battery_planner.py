@@ -4,8 +4,6 @@ It runs on the server, which has the reports and serves the plan to the home. An
 computer, which has no numpy, gets the result with its state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 from typing import NamedTuple

@@ -5,8 +5,6 @@ therefore only proposes departures from the meter, and a departure is taken if i
 all cases. Amounts are estimates that nobody is billed, so they are floats. Ours.
 """
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 

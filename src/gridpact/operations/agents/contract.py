@@ -6,12 +6,10 @@ double an order. It sees only what its member may see, and therefore runs unchan
 and on the member's meter computer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import tzinfo
-from typing import Any, Generic
+from typing import Any
 
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
@@ -29,7 +27,6 @@ from gridpact.operations.agents.dispatch import Dispatch
 from gridpact.operations.agents.history import History, SlotEnergy
 from gridpact.operations.agents.instructions import (
     Instructions,
-    InstructionsType,
     decode_instructions,
     parse_instructions,
 )
@@ -69,7 +66,7 @@ class MemberView(LedgerView):
 
 
 @dataclass(frozen=True, slots=True)
-class AgentContext(Generic[InstructionsType]):
+class AgentContext[InstructionsType: Instructions]:
     """The input of a member's agent."""
 
     member: str
@@ -116,7 +113,7 @@ class AgentContext(Generic[InstructionsType]):
 
 
 @dataclass(frozen=True, slots=True)
-class MarketAgent(Generic[InstructionsType]):
+class MarketAgent[InstructionsType: Instructions]:
     """The trading logic of a market's members, registered as `Listing.agent` in `core.registry`."""
 
     instructions: type[InstructionsType]

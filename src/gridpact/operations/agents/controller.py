@@ -4,8 +4,6 @@ A plan rests on a forecast, so it fixes no power. It gives each slot a mode, in 
 reacts to the measured surplus. Ours.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """A member's dispatch schedule: the trades and plant operation that result from clearing."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

@@ -5,8 +5,6 @@ error is used. The first rule, the same slot a week ago, is the naive baseline. 
 old; the backtest then gives each rule readings of the same age.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import date, timedelta
 from functools import cached_property

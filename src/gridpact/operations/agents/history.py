@@ -1,7 +1,5 @@
 """A member's metered energy, indexed by local date and time of day."""
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Iterable
 from datetime import date, datetime, tzinfo

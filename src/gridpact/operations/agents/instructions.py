@@ -5,11 +5,9 @@ The ledger stores them as a JSON object that it does not interpret. Each market 
 meaning, because stored instructions must stay readable.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
-from typing import Annotated, Any, TypeVar, get_args, get_type_hints
+from typing import Annotated, Any, get_args, get_type_hints
 
 import msgspec
 from msgspec import Meta
@@ -84,9 +82,6 @@ class BookInstructions(HomeInstructions, frozen=True, kw_only=True):
     precedence."""
 
 
-InstructionsType = TypeVar("InstructionsType", bound=Instructions)
-
-
 def convert_cents(cents: float) -> int:
     """Convert a price in cents per kWh to micro-units per kWh."""
     return round(cents * MICRO_PER_CENT)
@@ -98,7 +93,7 @@ def list_keys_of_type(schema: type[Instructions], wanted: object) -> list[str]:
     return [key for key, hint in hints.items() if wanted in (hint, *get_args(hint))]
 
 
-def parse_instructions(
+def parse_instructions[InstructionsType: Instructions](
     schema: type[InstructionsType], table: Mapping[str, Any]
 ) -> InstructionsType:
     """Validate instructions given as a TOML table or JSON object.

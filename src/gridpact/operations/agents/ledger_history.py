@@ -1,7 +1,5 @@
 """A member's past readings, from its daily entries on the ledger."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta, tzinfo
 from functools import lru_cache

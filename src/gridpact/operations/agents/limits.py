@@ -1,7 +1,5 @@
 """The limits on a member's orders, as its agent applies them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from gridpact.core.model import Side

@@ -1,7 +1,5 @@
 """A member's agent: it runs the market's plan for the member and retires its certificates."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from datetime import tzinfo

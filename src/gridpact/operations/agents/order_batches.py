@@ -1,9 +1,7 @@
 """Combination of an agent's orders for many slots into one transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
-from itertools import groupby, pairwise
+from itertools import batched, groupby, pairwise
 from typing import cast
 
 from gridpact.ledger.rules.transactions import (
@@ -25,8 +23,8 @@ def batch_orders(steps: Iterable[Step]) -> Iterator[Step]:
             yield from run
             continue
         orders = cast("list[Request]", list(run))
-        for first in range(0, len(orders), BATCH_ORDERS_MAX):
-            yield from _combine(orders[first : first + BATCH_ORDERS_MAX])
+        for batch in batched(orders, BATCH_ORDERS_MAX):
+            yield from _combine(list(batch))
 
 
 def split_orders(request: Request) -> list[Request]:

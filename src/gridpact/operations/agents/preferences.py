@@ -1,7 +1,5 @@
 """Keep a member's seller preference and certificate premium on the ledger as instructed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, timedelta
 

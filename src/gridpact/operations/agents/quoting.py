@@ -1,7 +1,5 @@
 """Standing price limits of members, and their effect on quotes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -4,8 +4,6 @@ Energy that is not traded is shared anyway, near the middle of the price band, a
 have or need any. A default agent quotes the price that it thus expects without a trade. Ours.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, NamedTuple

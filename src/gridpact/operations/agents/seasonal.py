@@ -4,21 +4,14 @@ A forecast uses only readings from before its first slot. The learned forecast i
 `gridpact.simulation.agents.gradient_boosting`.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, invariant
-from gridpact.core.model import ForecastErrors
+from gridpact.core.model import ForecastErrors, Profiles
 from gridpact.core.model.wall_clock import as_long_as
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
-    from gridpact.core.model import Profiles
-    from gridpact.core.quantize import IntArray
+from gridpact.core.quantize import IntArray
 
 
 def seasonal_path(

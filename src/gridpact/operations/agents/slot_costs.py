@@ -6,8 +6,6 @@ so that loads spread over the nearly cheapest slots. The cost is convex, and loa
 merit order. Ours.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 

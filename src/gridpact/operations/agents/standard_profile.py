@@ -1,7 +1,5 @@
 """A rough profile of load and solar generation, for members without readings."""
 
-from __future__ import annotations
-
 import math
 import re
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ integers, so no step can violate a limit or create energy, whatever a plan reque
 knows nothing of prices or loads.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import repeat
 from typing import TYPE_CHECKING, NamedTuple

@@ -3,8 +3,6 @@
 It needs no solver, because the cost of every slot is convex and piecewise linear. Ours.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple

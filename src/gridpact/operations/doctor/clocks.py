@@ -1,7 +1,5 @@
 """Checks of the clock: against NTP, the last block and the peers."""
 
-from __future__ import annotations
-
 import ctypes
 import sys
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Check that a partner has stated the account to which the community's members pay."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The conditions that monitoring reports, and the release of CometBFT, as findings."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection, Iterable, Iterator
 from pathlib import Path

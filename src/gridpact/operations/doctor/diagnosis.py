@@ -1,7 +1,5 @@
 """Runs all checks on a folder. A part that cannot be read is a finding, and stops no other."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Checks of the free disk space against the ledger's size and growth, and of damaged files."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 from collections.abc import Iterator

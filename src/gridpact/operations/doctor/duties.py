@@ -1,7 +1,5 @@
 """Checks that a standby node can run the market, and that none of its duties is overdue."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Facts about a folder's ledger and validator, in one form for all engines."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from dataclasses import dataclass
 from pathlib import Path

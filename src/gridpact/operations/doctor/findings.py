@@ -1,7 +1,5 @@
 """The result of one check of `gridpact validator doctor`."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 

@@ -1,7 +1,5 @@
 """Checks of a folder's private keys: their permissions, and their match with the ledger."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterator

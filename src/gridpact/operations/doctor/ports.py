@@ -1,7 +1,5 @@
 """Checks of a validator's own addresses, and of the connections to and from its peers."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket

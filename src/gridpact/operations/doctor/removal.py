@@ -1,7 +1,5 @@
 """Whether a stopped validator was removed or its office replaced, which its ledger may not show."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -5,8 +5,6 @@ stays pending and holds up all later transactions of its sender, so it must not 
 The reports are unverified, and consensus never depends on them.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

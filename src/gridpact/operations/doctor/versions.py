@@ -1,7 +1,5 @@
 """Checks of the software of this validator and its peers against present and proposed rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from gridpact.core.version import __version__

@@ -1,7 +1,5 @@
 """The check of a day's forecast flows on the grid model, which results in its limits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from itertools import pairwise

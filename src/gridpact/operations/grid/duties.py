@@ -1,7 +1,5 @@
 """The grid operator's duties: publish each day's limits, and record the contracts' paths."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path

@@ -3,8 +3,6 @@
 The agents' forecast is a mean, which every second day exceeds. A grid must carry the sunny days.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import tzinfo
 from math import inf

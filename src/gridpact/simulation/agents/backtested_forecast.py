@@ -5,8 +5,6 @@ once, with the same results. A day is an array of shape (times of day, series), 
 gap. The series are all members' imports and then their exports, and all have the same gaps.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from functools import cache, cached_property
 from typing import TYPE_CHECKING

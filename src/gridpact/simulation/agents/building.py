@@ -5,8 +5,6 @@ when the building is too cold. A step is implicit: the loss of a slot is that at
 temperature, which is stable for slots of any length.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple

@@ -4,8 +4,6 @@ A car or load that would miss its deadline runs anyway, and a started non-interr
 continues.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.assets import Window, room_wh, whole_slots

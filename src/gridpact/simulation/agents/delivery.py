@@ -3,8 +3,6 @@
 Nothing here changes a device's state. All results are integers, with homes on the last axis.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Each class repeats the integer model that plans use, `storage.step` or `HeatStep
 once. A home without the device has one of size zero.
 """
 
-from __future__ import annotations
-
 from operator import attrgetter
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 A member's numbers depend neither on the other members nor on their order, and involve no floats.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import TYPE_CHECKING
 

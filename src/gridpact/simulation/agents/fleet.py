@@ -4,8 +4,6 @@ A step works on arrays. A single home is visited only when something happens to 
 goes, a deadline passes, or its plan needs a revision. Its `HomeState` is updated on such a visit.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np

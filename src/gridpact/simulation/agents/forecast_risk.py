@@ -5,8 +5,6 @@ then finds the battery full. A battery therefore leaves the meter only if that a
 like the last ones. Ours.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

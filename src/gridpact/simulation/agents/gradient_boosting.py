@@ -5,27 +5,20 @@ small and large homes share training data. Only readings from before the first f
 passed to the model, which rules out look-ahead.
 """
 
-from __future__ import annotations
-
+from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, tzinfo
 from functools import partial
 from math import tau
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, install, invariant
-from gridpact.core.quantize import round_half_even
+from gridpact.core.model import Profiles, WallClock
+from gridpact.core.quantize import FloatArray, IntArray, round_half_even
 from gridpact.core.units import MINUTES_PER_DAY, QUANTITY_MAX, SECONDS_PER_DAY, ceil_divide
 from gridpact.operations.agents.seasonal import seasonal_path
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from datetime import tzinfo
-
-    from gridpact.core.model import Profiles, WallClock
-    from gridpact.core.quantize import FloatArray, IntArray
 
 QUANTILES = (0.1, 0.5, 0.9)
 LAG_DAYS = 7

@@ -3,8 +3,6 @@
 Heat that remains when the horizon ends is worth nothing, so no plan buys it.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import insort
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """State of a home between two slots: stored energy and the remaining demand of its loads."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 

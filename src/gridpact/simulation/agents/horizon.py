@@ -4,8 +4,6 @@ Every planning strategy passes its schedule to `Horizon.outcome`, which applies 
 steps and cost function, so that plans can be compared exactly. This module makes no decisions.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from operator import add, sub
 from typing import TYPE_CHECKING, NamedTuple
@@ -166,17 +164,17 @@ class Horizon:
         """
         surplus = list(self.base_wh)
         if self.heating is not None and choice.heating is not None:
-            unheated = map(add, surplus, self.heating.plan.energy_wh)
-            surplus = list(map(sub, unheated, choice.heating.energy_wh))
+            unheated = map(add, surplus, self.heating.plan.energy_wh, strict=True)
+            surplus = list(map(sub, unheated, choice.heating.energy_wh, strict=True))
         for energies in choice.loads_wh.values():
-            surplus = list(map(sub, surplus, energies))
+            surplus = list(map(sub, surplus, energies, strict=True))
         vehicles = {}
         for vehicle in self.vehicles:
             vehicles[vehicle.key] = vehicle.simulate(choice.vehicles_wh[vehicle.key], surplus)
-            surplus = list(map(sub, surplus, vehicles[vehicle.key].battery_wh))
+            surplus = list(map(sub, surplus, vehicles[vehicle.key].battery_wh, strict=True))
         wanted = [0] * len(surplus) if decide is None else list(decide(surplus))
         cost_nano, battery, floors = self.run_battery(surplus, wanted)
-        net = list(map(sub, surplus, battery.battery_wh))
+        net = list(map(sub, surplus, battery.battery_wh, strict=True))
         cost = self.fixed_pico + PICO_PER_NANO * (cost_nano - self._leftover_nano(choice, vehicles))
         if self.peak is not None and self.battery is not None:
             usable_uwh = battery.stored_uwh[-1] - self.battery.storages[-1].min_uwh
@@ -193,7 +191,7 @@ class Horizon:
     def run_battery(self, surplus: list[int], wanted: list[int]) -> tuple[int, Path, list[int]]:
         """Return the cost of the exchange and the battery in nano, its trajectory and floors."""
         battery, floors = self._battery(surplus, wanted)
-        net = list(map(sub, surplus, battery.battery_wh))
+        net = list(map(sub, surplus, battery.battery_wh, strict=True))
         cost_nano = sum([m.exchange_nano(wh) for m, wh in zip(self.markets, net, strict=True)])
         if self.peak is not None:
             cost_nano += self.peak.charge_nano(find_peak_w(net, self.slots))

@@ -4,8 +4,6 @@ Flexible and non-interruptible loads and the heat pump are scheduled here. The b
 interruptible loads are left to the planning strategy.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from functools import lru_cache, partial
 from operator import attrgetter, itemgetter, sub
@@ -94,7 +92,15 @@ def build_markets(
 def _build_tariff_markets(
     prices: PlanPrices, export_max_wh: tuple[int | None, ...]
 ) -> list[SlotMarket]:
-    return list(map(SlotMarket, prices.buy_micro_per_kwh, prices.sell_micro_per_kwh, export_max_wh))
+    return list(
+        map(
+            SlotMarket,
+            prices.buy_micro_per_kwh,
+            prices.sell_micro_per_kwh,
+            export_max_wh,
+            strict=True,
+        )
+    )
 
 
 def build_horizon(
@@ -109,7 +115,7 @@ def build_horizon(
     base, end_s, capped = list(net_wh), slots[-1].end_s, []
     if cap_w is not None:
         caps_wh = (cap_w * slot.length_s // SECONDS_PER_HOUR for slot in slots)
-        capped = list(map(cap_market, markets, caps_wh))
+        capped = list(map(cap_market, markets, caps_wh, strict=True))
     choose: Callable[[Sequence[Start]], Start] = min
     later: int | None = leftover
     if state.home.planning is Planning.PLAIN:
@@ -165,7 +171,7 @@ def _schedule_heat_pump(
         plan = schedule_heating(building.heat_uwh, steps, base, markets, preheat=preheat)
     else:
         plan = run_thermostat(building.heat_uwh, forecast)
-    base[:] = map(sub, base, plan.energy_wh)
+    base[:] = map(sub, base, plan.energy_wh, strict=True)
     return HomeHeating(building.heat_uwh, steps, plan)
 
 

@@ -4,8 +4,6 @@ Source: Bundesnetzagentur, BK6-22-300, annex 1, 2.3 and 4.5.2. Ours: own generat
 other loads first, so the devices' import is the smaller of their draw and the home's import.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from dataclasses import dataclass, replace
 from operator import attrgetter

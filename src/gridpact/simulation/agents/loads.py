@@ -4,8 +4,6 @@ A load is supplied in merit order: surplus that would be spilled is free, surplu
 costs the selling price, and the rest costs the buying price. Batteries are not considered here.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from heapq import heapify, heappop, heappush
 from itertools import compress, count

@@ -3,8 +3,6 @@
 It needs no solver, because the cost of every slot is convex and piecewise linear. Ours.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

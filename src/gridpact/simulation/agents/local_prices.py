@@ -1,7 +1,5 @@
 """The local market over a simulated home's horizon, and the start of its loads in it. Ours."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import SECONDS_PER_HOUR

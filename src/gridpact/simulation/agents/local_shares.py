@@ -6,8 +6,6 @@ them cannot overrun a slot together, and a slot that they fill stays as attracti
 needs only its own meter and the community's totals for this. Ours; see `docs/adr/simulation.md`.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import TYPE_CHECKING
 

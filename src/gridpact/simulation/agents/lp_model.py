@@ -3,8 +3,6 @@
 Energies are in kWh and prices in currency per kWh, so that all values are near one.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np

@@ -4,8 +4,6 @@ Every solve is a cold start, so that a solution does not depend on earlier solve
 integers only through `quantize`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

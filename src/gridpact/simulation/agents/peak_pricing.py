@@ -1,7 +1,5 @@
 """The capacity charge in a home's plans. Ours."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """A simulated home with its current plan. `Fleet` executes the plan, and asks for revisions."""
 
-from __future__ import annotations
-
 from copy import copy
 from dataclasses import replace
 from functools import cache
@@ -172,7 +170,7 @@ class PlannedHome:
             slots, _, markets, leftover, _ = self._expected.skip(number)
             base_wh = list(self.plan.surplus_wh[past:])
             for planned_wh in self.plan.vehicle_wh.values():
-                base_wh = list(map(add, base_wh, planned_wh[past:]))
+                base_wh = list(map(add, base_wh, planned_wh[past:], strict=True))
             cars = [build_vehicle(state, parked, slots) for parked in stays]
             choice = self._place(Horizon(base_wh, markets, leftover, None, [], cars, 0))
             for key, energies_wh in choice.vehicles_wh.items():

@@ -8,7 +8,8 @@ Source: [CESDT23], sections 2 and 3 (the home energy management system). Ours: e
 the forecast and the meter that the paper leaves open.
 """
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since importing `LinearSolver` would form a cycle.
+from __future__ import annotations  # noqa: TID251
 
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Expected energy prices of a home, from the tariff and past trade prices."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import invariant

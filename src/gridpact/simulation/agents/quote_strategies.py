@@ -1,6 +1,7 @@
 """Quoting strategies: each member's bid or offer for a slot, from its forecast and the tariff."""
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since importing Polars would slow the start.
+from __future__ import annotations  # noqa: TID251
 
 from typing import TYPE_CHECKING, NamedTuple, SupportsIndex
 

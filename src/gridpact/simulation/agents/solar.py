@@ -4,24 +4,17 @@ All times are in UTC, so days of 23 and 25 hours need no special handling. The s
 plant models need pvlib and pandas; the simple model does not.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+from types import ModuleType
 
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, install
+from gridpact.core.model import Slot
 from gridpact.core.model.asset_checks import plant_problems, real_problems
-from gridpact.core.quantize import wh_from_mean_kw
+from gridpact.core.model.assets import PvPlant
+from gridpact.core.quantize import FloatArray, IntArray, wh_from_mean_kw
 from gridpact.core.units import W_PER_KW
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from types import ModuleType
-
-    from gridpact.core.model import Slot
-    from gridpact.core.model.assets import PvPlant
-    from gridpact.core.quantize import FloatArray, IntArray
 
 STEP_MAX_S = 900
 """Sampling interval within longer slots, during which the sun moves appreciably."""

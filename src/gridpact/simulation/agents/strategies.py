@@ -4,8 +4,6 @@ Each returns an `ScheduleOutcome` of the exact integer steps; fractional LP solu
 `quantize`.
 """
 
-from __future__ import annotations
-
 from operator import sub
 from typing import TYPE_CHECKING
 
@@ -79,7 +77,7 @@ def place_by_price(horizon: Horizon) -> Choice:
             most_wh=most_wh,
             early_micro_per_kwh=horizon.leftover_micro_per_kwh,
         )
-        surplus = list(map(sub, surplus, used))
+        surplus = list(map(sub, surplus, used, strict=True))
         return used
 
     for load in sorted(

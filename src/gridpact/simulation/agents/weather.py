@@ -1,18 +1,12 @@
 """Outdoor temperature of a slot, and its forecast."""
 
-from __future__ import annotations
-
 import math
 from datetime import UTC, datetime
 from functools import lru_cache
-from typing import TYPE_CHECKING
 
-from gridpact.core.model.devices import MC_PER_C
+from gridpact.core.model import Slot
+from gridpact.core.model.devices import MC_PER_C, Weather
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, ceil_divide
-
-if TYPE_CHECKING:
-    from gridpact.core.model import Slot
-    from gridpact.core.model.devices import Weather
 
 MONTHLY_MEANS_C = (1.0, 1.9, 4.7, 9.2, 14.1, 16.7, 19.0, 18.6, 14.3, 9.5, 4.1, 0.9)
 """Reference climate of Potsdam in DIN V 18599-10."""

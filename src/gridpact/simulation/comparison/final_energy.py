@@ -1,7 +1,5 @@
 """The warning that a sweep's settings end with different amounts of unbilled energy."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import polars as pl

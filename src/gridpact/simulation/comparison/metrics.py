@@ -1,7 +1,5 @@
 """Metrics for comparing market designs, computed from one run of each."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from statistics import fmean

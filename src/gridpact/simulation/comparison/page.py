@@ -1,7 +1,5 @@
 """Market comparison as a self-contained HTML page that also fits a phone."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

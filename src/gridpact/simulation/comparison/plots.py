@@ -1,7 +1,5 @@
 """Plots of the market comparison: gains per member, and traded and imported energy over time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from textwrap import wrap
 

@@ -1,7 +1,5 @@
 """Rows of the comparison table, each with its explanation and formatting."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Sentences of the market comparison that appear both on its HTML page and in the terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from gridpact.core.text.amounts import counted, money_text, money_with_code, percent_text

@@ -1,7 +1,5 @@
 """Statistics of gains: their inequality among members, and confidence intervals over seeds."""
 
-from __future__ import annotations
-
 from functools import cache
 from math import cos, pi, sin, sqrt, tan
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The comparison as one JSON object, for other tools."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 
 from gridpact.core.version import __version__

@@ -1,7 +1,5 @@
 """The summary of a sweep as a self-contained HTML page: costs, gains and the peak import."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.markup import Html, joined, tag

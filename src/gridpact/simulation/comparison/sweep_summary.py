@@ -1,7 +1,5 @@
 """The summary of a sweep as text: its combinations of values, its metrics, and a terminal table."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import groupby
 from textwrap import fill

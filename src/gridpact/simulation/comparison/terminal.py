@@ -1,7 +1,5 @@
 """Terminal output of the comparison, with one row per market so that any number fits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Market time, computed as a start time plus elapsed real time multiplied by a speed."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from typing import Protocol

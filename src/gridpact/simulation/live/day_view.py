@@ -1,7 +1,5 @@
 """An in-memory view of the current trading day, so that web pages need not read the ledger."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The built-in village as a live demonstration."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from gridpact.core.model import Scenario

@@ -1,7 +1,5 @@
 """Tracking of the homes that use real metering devices, and of their missing readings."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -1,18 +1,13 @@
 """Journal of members' price limits and external meters in a live run, stored beside its ledger."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Generic, TypeVar
 
 import msgspec
 
 from gridpact.core.errors import StoreError
 from gridpact.core.files import write_atomically
-
-Value = TypeVar("Value")
 
 
 class Began(msgspec.Struct, frozen=True, tag="began"):
@@ -109,7 +104,7 @@ class Journal:
                 raise StoreError(f"{self._path}:{number}: {text}") from error
 
 
-class Changes(Generic[Value]):
+class Changes[Value]:
     """Per-member settings, each effective from a given slot."""
 
     def __init__(self) -> None:

@@ -1,7 +1,5 @@
 """The standing limits that members set in a live market, and their validation."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem

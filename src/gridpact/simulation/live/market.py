@@ -1,7 +1,5 @@
 """A simulated community that trades in real time, as a task in the web server's event loop."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The cumulative import and export registers of a simulated home's meter."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -9,8 +9,6 @@ Devices and members add transactions of their own while the simulation waits for
 file `WAITS` has the ledger's height after each wait, so that they reappear at the same moment.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

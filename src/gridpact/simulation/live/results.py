@@ -1,7 +1,5 @@
 """Views of a running market. Energy is in Wh, prices in micro-currency per kWh, money in nano."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from gridpact.core.model import Phase, Quality, Side

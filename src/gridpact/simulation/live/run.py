@@ -4,13 +4,11 @@ The folder holds `ledger`, `journal.jsonl` with the members' limits and devices,
 with the ledger of the previous run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from dataclasses import replace
 from datetime import date, timedelta
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import msgspec
 
@@ -23,6 +21,7 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.bargain_rules import BargainRules
 from gridpact.ledger.rules.fuel_history import FUEL_LEAF, Fuel, list_fuels
+from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.seats import SIMULATION_PARTY, is_marked_simulated
 from gridpact.node import LedgerStore, SimulatedKeys, Wallet
@@ -36,16 +35,11 @@ from gridpact.simulation.live.limits import LiveLimits, price_range
 from gridpact.simulation.live.meter_registers import MeterRegisters, register_at
 from gridpact.simulation.live.replay import WAITS, ReplayingEngine
 from gridpact.simulation.runner import DayTrader, genesis_of
+from gridpact.simulation.runner.clock import MarketClock
 from gridpact.simulation.runner.genesis import build_fuels
 from gridpact.simulation.runner.standing_limits import TakesLimits
 from gridpact.simulation.scenario import homes_of, import_mg_per_kwh, load_profiles, prices_of
 from gridpact.simulation.scenario.series_tables import check_series, has_negative_retail
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    from gridpact.ledger.rules.genesis import Genesis
-    from gridpact.simulation.runner.clock import MarketClock
 
 LEDGER, BEFORE, JOURNAL = "ledger", "before", "journal.jsonl"
 

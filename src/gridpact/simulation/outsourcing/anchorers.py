@@ -1,7 +1,5 @@
 """Anchoring of running child chains on a running parent chain."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import closing

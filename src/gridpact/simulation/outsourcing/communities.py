@@ -6,8 +6,6 @@ the result to the grid operator on the parent chain, and signs for it.
 Source: [SUN23], 3.1.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import sha256
 from gridpact.core.model import Role
 from gridpact.ledger.anchoring.instructions import InstructNodes, NotePackage, NoteShare

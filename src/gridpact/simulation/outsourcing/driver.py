@@ -1,7 +1,5 @@
 """Driver of a chain with simulated parties: it signs for them and advances market time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import starmap
 

@@ -7,8 +7,6 @@ separate processes. The ledger holds only hashes; the data are stored beside it 
 Source: [SUN23], sections 3.1 and 4.3.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ Source: [SUN23], 3.1: packages hold active and reactive power, topology, resista
 Ours: packages of an already solved flow hold the active power at both ends of each branch.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap, deque
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

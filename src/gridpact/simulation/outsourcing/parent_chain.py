@@ -1,7 +1,5 @@
 """Anchoring of a ledger on its parent chain: register the chain if needed, then submit anchors."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing
 from dataclasses import dataclass

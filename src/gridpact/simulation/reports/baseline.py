@@ -1,7 +1,5 @@
 """Texts and figures on the paired run without a market, from which all gains are measured."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from operator import attrgetter
 from typing import TYPE_CHECKING

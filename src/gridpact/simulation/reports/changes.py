@@ -1,7 +1,5 @@
 """Changes to issued bills: corrected readings, contract penalties and premiums."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import LineKind

@@ -1,7 +1,5 @@
 """Shell commands that verify or compare a run, as shown in the HTML report and in the terminal."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Key figures of a run's simulated consensus, for all forms of the report."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from statistics import median_low
 from typing import TYPE_CHECKING

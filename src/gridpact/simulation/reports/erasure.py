@@ -1,7 +1,5 @@
 """Erasure of one participant's data from the output files of a run."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json
@@ -91,7 +89,7 @@ def may_name(path: Path, participant: str) -> bool:
         # A column such as load_ann counts too.
         text = path.read_bytes().decode(errors="replace")
         return names(text, participant) or names(text.replace("_", " "), participant)
-    except (OSError, ValueError, BadZipFile, PolarsError, InputError):
+    except OSError, ValueError, BadZipFile, PolarsError, InputError:
         return True
 
 

@@ -1,7 +1,5 @@
 """Marks and explanations for bills that are based on estimated readings."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Estimated, LineKind, RunResult
 from gridpact.core.text.amounts import counted, energy_text
 from gridpact.core.text.formatting import NO_BREAK

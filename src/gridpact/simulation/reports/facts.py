@@ -1,7 +1,5 @@
 """Key figures of a run, as shown both in the terminal and in `report.md`."""
 
-from __future__ import annotations
-
 from gridpact.core.model import CertificateResult, RunResult
 from gridpact.core.text.amounts import (
     count_text,

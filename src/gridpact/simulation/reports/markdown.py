@@ -1,7 +1,5 @@
 """Markdown report (`report.md`): the terminal summary and the first rows of the main tables."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from pathlib import Path

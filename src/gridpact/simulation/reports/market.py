@@ -3,8 +3,6 @@
 The base class fits every market in which members buy and sell energy slot by slot.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Display names of members, which are shown in place of their ledger ids."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.core.model import RunResult

@@ -1,7 +1,5 @@
 """Money that is charged to members' accounts but is on no bill: allowances and certificates."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Totals and summary sentences for the network, households, forecasts and carbon of a run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from math import isnan

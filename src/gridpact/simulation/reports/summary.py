@@ -1,7 +1,5 @@
 """Machine-readable summary of a run, as one JSON object."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from math import isfinite
 from pathlib import Path

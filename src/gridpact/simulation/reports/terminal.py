@@ -1,7 +1,5 @@
 """Final terminal output of `gridpact run`: gains, key figures, warnings and next commands."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING

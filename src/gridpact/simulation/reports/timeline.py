@@ -1,7 +1,5 @@
 """Time axis of a run's plots, in local time; a long run is aggregated by day."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

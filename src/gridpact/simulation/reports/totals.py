@@ -1,7 +1,5 @@
 """Totals of a run and of members' bills, used in headlines and tables."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, astuple, dataclass, replace
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """Members' gains and losses from the market, with which every report opens."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 

@@ -5,12 +5,10 @@ of the fine, and members with a surplus offer it at half that price; the order b
 Personal carbon accounts skip trading and surrender.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from gridpact.core.model import (
     ALLOWANCE_AUTHORITY,
@@ -60,7 +58,6 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.outbox import Outbox
     from gridpact.simulation.runner.stored_results import RunLedger
 
-Filled = TypeVar("Filled", AllowanceCycleResult, AllowanceStatementResult)
 SCHEMES = {AllowanceRule.TRADING: "trading", AllowanceRule.PERSONAL: "personal"}
 """Name of each scheme on the ledger."""
 BASES = {
@@ -272,7 +269,9 @@ def read_allowance_results(
     return tuple(cycles), tuple(statements)
 
 
-def _build_result(kind: type[Filled], *sources: object, **known: Any) -> Filled:
+def _build_result[Filled: (AllowanceCycleResult, AllowanceStatementResult)](
+    kind: type[Filled], *sources: object, **known: Any
+) -> Filled:
     """Build a dataclass, copying each field not in `known` from the first source that has it."""
     for name in kind.__dataclass_fields__.keys() - known.keys():
         known[name] = next(getattr(source, name) for source in sources if hasattr(source, name))

@@ -7,8 +7,6 @@ same profiles and seed. A home that does better with the plain controller uses t
 Rows are members in scenario order, and net energy is positive for export.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from operator import mul
 from typing import TYPE_CHECKING, NamedTuple
@@ -306,7 +304,7 @@ def _value_netting(
         savings = np.maximum(savings - [price.network_fee_micro_per_kwh for price in prices], 0)
     is_netted = netted_wh > 0
     # Python's integers do not overflow.
-    return sum(map(mul, netted_wh[is_netted].tolist(), savings[is_netted].tolist()))
+    return sum(map(mul, netted_wh[is_netted].tolist(), savings[is_netted].tolist(), strict=True))
 
 
 def bill_at_tariffs(

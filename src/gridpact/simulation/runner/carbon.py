@@ -4,8 +4,6 @@
 knows: gross loads and the carbon in storage.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from itertools import compress, count, pairwise

@@ -5,8 +5,6 @@ claims. Each allotment carries a hash of the network and the members' connection
 these and may read the member payloads can solve the power flow and repeat the tracing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Independent carbon tracing by the simulated validators, whose accuracy the ledger rates."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing
 from pathlib import Path

@@ -5,8 +5,6 @@ no timetable, so the run connects to a socket when a day's allocation is pending
 line with the error, if any. Energies and fuels come from the validator's own ledger.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from contextlib import closing, suppress

@@ -3,8 +3,6 @@
 A member offers its remaining certificates of a slot, or bids for its uncovered consumption.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from fractions import Fraction

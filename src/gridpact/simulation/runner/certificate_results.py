@@ -1,7 +1,5 @@
 """Certificate totals of a run, read from its ledger."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from operator import add
 
@@ -58,4 +56,4 @@ def _add_sums(before: SourceSums | None, more: SourceSums) -> SourceSums:
     if before is None:
         return more
     technology, *sums = astuple(more)
-    return SourceSums(technology, *map(add, astuple(before)[1:], sums))
+    return SourceSums(technology, *map(add, astuple(before)[1:], sums, strict=True))

@@ -5,8 +5,6 @@ discharge earns new ones, less storage losses. Any remaining certificates are so
 to members with uncovered consumption in the same slot.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -63,7 +61,7 @@ from gridpact.simulation.runner.metering import EXPIRY_S, registers_wh
 from gridpact.simulation.scenario.price_level import compute_price_scale
 
 if TYPE_CHECKING:
-    from gridpact.core.codec import Wire, WireType
+    from gridpact.core.codec import Wire
     from gridpact.core.model import CertificatePolicy, Profiles, Scenario, Slot
     from gridpact.core.quantize import IntArray
     from gridpact.node.client.submitter import TransactionRequest
@@ -93,7 +91,7 @@ class _Values:
 
     values: dict[str, Wire | None]
 
-    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+    def get[WireType: Wire](self, key: str, wire_type: type[WireType]) -> WireType | None:
         value = self.values[key]
         return value if isinstance(value, wire_type) else None
 

@@ -4,8 +4,6 @@ A clock can also observe the day's progress: when `until` is called, every earli
 committed to the ledger.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 

@@ -1,7 +1,5 @@
 """Reading a slot's contracted trades from the ledger."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import Side, SlotContracts

@@ -1,7 +1,5 @@
 """The totals of simulated homes' devices, and optionally their values in every slot."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import fields
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """The duties of `gridpact.operations`, run on a scenario's timetable with a clock that jumps."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import nullcontext

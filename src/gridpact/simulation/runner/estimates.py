@@ -3,8 +3,6 @@
 Bills are totalled after all corrections, so only readings that were never corrected count.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import Estimated, LineKind, Quality

@@ -1,7 +1,5 @@
 """Setup of a simulated market: genesis file, member registrations and tariffs."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from types import MappingProxyType
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 Arrays have a row per member and a column per traded slot. Amounts are negative, as members pay.
 """
 
-from __future__ import annotations
-
 from calendar import monthrange
 from datetime import timedelta
 from itertools import groupby
@@ -51,7 +49,9 @@ def compute_charges(
         for wh in (net_wh, net_without_market_wh)
     )
     names = (member.participant_id for member in scenario.members)
-    return dict(zip(names, map(MemberCharges, fees_nano, *capacities_nano), strict=True))
+    return dict(
+        zip(names, map(MemberCharges, fees_nano, *capacities_nano, strict=True), strict=True)
+    )
 
 
 def split_registers(

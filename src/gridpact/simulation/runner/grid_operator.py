@@ -1,7 +1,5 @@
 """The grid operator in a trading day: curtailment of trades and power flow of metered energy."""
 
-from __future__ import annotations
-
 import dataclasses
 import time
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Base class for the simulated households of most markets: forecasting and home planning."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Fees by distance and grid level: those that buyers expect, and those that they pay."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np

@@ -4,8 +4,6 @@ Each mechanism implements `MarketAgents` in the module that its entry in `MARKET
 members in scenario order and indices are traded slots. Net energy is positive for export.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from types import MappingProxyType

@@ -4,8 +4,6 @@ The simulated members supply the measured values; this module decides who report
 It knows in advance which meters stay silent, so their estimates share a block with the readings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import IntEnum
 from functools import cache
@@ -93,7 +91,15 @@ class ReadingColumns(NamedTuple):
     def list_readings(self) -> list[list[SlotReading]]:
         """Return the readings by slot and then by meter."""
         return [
-            list(map(SlotReading, map(_QUALITIES.__getitem__, quality), import_wh, export_wh))
+            list(
+                map(
+                    SlotReading,
+                    map(_QUALITIES.__getitem__, quality),
+                    import_wh,
+                    export_wh,
+                    strict=True,
+                )
+            )
             for quality, import_wh, export_wh in zip(*(c.T.tolist() for c in self), strict=True)
         ]
 

@@ -1,7 +1,5 @@
 """Local and green shares of the energy that members bought."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The outbox through which a simulated population submits its transactions."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Sequence

@@ -1,7 +1,5 @@
 """The transactions by which simulated members state the prices of their own suppliers."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ and signs for every validator; real validators each sign the statements that
 `ledger.scores.participation` defines.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.ledger.kernel.envelope import countersign

@@ -1,7 +1,5 @@
 """A past slot as default agents with own prices would have traded it. It decides no bill."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

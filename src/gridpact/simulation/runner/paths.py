@@ -1,7 +1,5 @@
 """Routing of a slot's trades over network branches, after curtailment by power flow."""
 
-from __future__ import annotations
-
 from dataclasses import astuple, dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The price that a home's daily plan puts on a higher peak, under a monthly capacity charge."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from calendar import monthrange
 from datetime import timedelta

@@ -3,8 +3,6 @@
 A planner that wastes money on its own would otherwise make the market's gain look larger. Ours.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.model.assets import Planning

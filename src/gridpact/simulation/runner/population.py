@@ -3,10 +3,8 @@
 Rows are members in scenario order and columns are traded slots. Net energy is positive for export.
 """
 
-from __future__ import annotations
-
 from functools import cache, partial
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -55,7 +53,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.agents.home_state import HomeState, Run
 
-Energies: TypeAlias = "Sequence[int] | IntArray"
+type Energies = Sequence[int] | IntArray
 """Energy of each member in one slot, in Wh."""
 
 

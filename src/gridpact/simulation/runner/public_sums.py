@@ -1,7 +1,5 @@
 """The sums of past slots that a real community would publish, from which default agents quote."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -120,7 +118,9 @@ class PublicSums:
         is_default = scenario.forecasting is Forecasting.BACKTESTED
         if scenario.mechanism not in BUILT_IN_ORDER_BOOKS or not is_default:
             return None
-        slots = tuple(map(Slot, self._starts_s.tolist(), self._clock.length_s.tolist()))
+        slots = tuple(
+            map(Slot, self._starts_s.tolist(), self._clock.length_s.tolist(), strict=True)
+        )
         whole = replace(self._profiles, slots=slots, history=0)
         registers = [row for row, member in enumerate(scenario.members) if member.registers]
         zone = parse_zone(scenario.time_zone)

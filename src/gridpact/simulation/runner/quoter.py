@@ -1,7 +1,5 @@
 """The quotes of a scenario's members, slot by slot."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

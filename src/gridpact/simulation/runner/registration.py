@@ -1,7 +1,5 @@
 """Registration on a simulated ledger: keys, account, role, meters and first deposit."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

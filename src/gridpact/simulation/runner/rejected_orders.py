@@ -1,7 +1,5 @@
 """Tracking of the orders and bids that the ledger rejected, for the warnings of a run."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """A ledger view for an engine in another process, which can only be read key by key."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Builds the result of a finished run from its ledger."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING

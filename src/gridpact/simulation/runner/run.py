@@ -1,7 +1,5 @@
 """Entry point of a batch run: load the inputs, start the engine, trade and build the result."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

@@ -1,9 +1,6 @@
 """Reading of members' scores and of the delegates from the ledger, for a run's result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeVar
 
 from gridpact.core.model import Party, Role, RoundScores, Scenario
 from gridpact.ledger.rules.keys import VOTING, VotingWeights, composite_key, party_key, score_key
@@ -12,8 +9,6 @@ from gridpact.ledger.settlement.composite_score import CompositeParts, composite
 from gridpact.ledger.settlement.score_parts import ScoreParts, member_score_micro
 from gridpact.node import EnginePort
 from gridpact.simulation.runner.genesis import billing_day
-
-Value = TypeVar("Value")
 
 
 async def read_delegates(engine: EnginePort, scenario: Scenario) -> tuple[str, ...]:
@@ -53,7 +48,7 @@ async def _read_weights(engine: EnginePort) -> dict[str, int]:
     return dict(voting.weights) if isinstance(voting, VotingWeights) else {}
 
 
-async def _read_members(
+async def _read_members[Value](
     engine: EnginePort, scenario: Scenario, key_of: Callable[[str], str], kind: type[Value]
 ) -> dict[str, Value]:
     """Return one state value for each member that has it."""

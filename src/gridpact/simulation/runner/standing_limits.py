@@ -1,7 +1,5 @@
 """Standing limits: a member's own limit prices, which override the quotes of its agent."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 if TYPE_CHECKING:

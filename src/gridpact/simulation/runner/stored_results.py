@@ -3,16 +3,14 @@
 Lines of bills and statements are loaded on demand, because a year has millions of them.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
-from typing import Generic, Protocol, overload
+from typing import Protocol, overload
 
-from gridpact.core.codec import WireType, decode
+from gridpact.core.codec import Wire, decode
 from gridpact.core.errors import invariant
 from gridpact.core.model import LedgerResult, RunResult
 from gridpact.ledger.kernel import Entry
@@ -40,10 +38,12 @@ class RunLedger(Protocol):
     def entries(self) -> Iterable[tuple[str, Entry]]:
         """Return all state entries."""
 
-    def read(self, series: str, line_type: type[WireType]) -> Sequence[WireType]:
+    def read[WireType: Wire](self, series: str, line_type: type[WireType]) -> Sequence[WireType]:
         """Read all lines of the bill, credit note or carbon statement `series`, in order."""
 
-    def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
+    def lines[WireType: Wire](
+        self, series: str, length: int, line_type: type[WireType]
+    ) -> Sequence[WireType]:
         """Return the lines of a bill, note or statement, usable after this view is closed."""
 
     def summary(self) -> LedgerResult:
@@ -60,11 +60,13 @@ class StoredRun:
         self._store = store
         self.entries, self.sizes = store.entries, store.sizes
 
-    def read(self, series: str, line_type: type[WireType]) -> list[WireType]:
+    def read[WireType: Wire](self, series: str, line_type: type[WireType]) -> list[WireType]:
         """Read all lines of the bill, credit note or carbon statement `series` from disk."""
         return [decode(line_type, document.data) for document in self._store.documents(series)]
 
-    def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
+    def lines[WireType: Wire](
+        self, series: str, length: int, line_type: type[WireType]
+    ) -> Sequence[WireType]:
         """Return a sequence that loads the lines of a bill, note or statement on demand."""
         return StoredLines(self._store.folder, series, length, line_type)
 
@@ -85,7 +87,7 @@ class StoredRun:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class StoredLines(Sequence[WireType], Generic[WireType]):
+class StoredLines[WireType: Wire](Sequence[WireType]):
     """Lines of one bill, credit note or carbon statement, loaded on every access.
 
     Raises on reading:
@@ -128,7 +130,7 @@ class StoredLines(Sequence[WireType], Generic[WireType]):
 def moved_to(result: RunResult, folder: Path) -> RunResult:
     """Return the result of a run whose ledger was moved to another folder."""
 
-    def at(lines: Sequence[WireType]) -> Sequence[WireType]:
+    def at[WireType: Wire](lines: Sequence[WireType]) -> Sequence[WireType]:
         return (
             dataclasses.replace(lines, folder=folder) if isinstance(lines, StoredLines) else lines
         )

@@ -5,8 +5,6 @@ ending slot is delivered and settled, and then the next gate closes and clears. 
 order with the previous slot already settled.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

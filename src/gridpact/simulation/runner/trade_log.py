@@ -1,7 +1,5 @@
 """A compact record of all orders and trades of a run, for `gridpact.Result`."""
 
-from __future__ import annotations
-
 from array import array
 from typing import TYPE_CHECKING
 

@@ -6,12 +6,11 @@ market; see `duties.py`. The households act according to the scenario's market; 
 `market_agents.py`.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
+from itertools import batched
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -442,8 +441,7 @@ class DayTrader:
 def list_curtailments(cuts: Sequence[TradeCut]) -> list[CurtailmentPayload]:
     """Return the payloads that record the curtailments of a slot."""
     trades = [CurtailedTrade(cut.trade, cut.curtailed_wh, cut.bound_by) for cut in cuts]
-    starts = range(0, len(trades), CUTS_PER_TRANSACTION)
-    return [CurtailmentPayload(trades[start : start + CUTS_PER_TRANSACTION]) for start in starts]
+    return [CurtailmentPayload(list(batch)) for batch in batched(trades, CUTS_PER_TRANSACTION)]
 
 
 def summarize_slot(

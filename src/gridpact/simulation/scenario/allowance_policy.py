@@ -1,7 +1,5 @@
 """The [allowances] table of a scenario file: emission allowances, their allocation and fines."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, get_args
 
 from gridpact.core.model import ALLOWANCE_AUTHORITY, AllowancePolicy, AllowanceRule, LaterAllocation

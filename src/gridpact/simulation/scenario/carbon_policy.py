@@ -1,7 +1,5 @@
 """The [carbon] table of a scenario file: intensities of imported, generated and supplied energy."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import TYPE_CHECKING
 

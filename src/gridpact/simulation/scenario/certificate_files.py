@@ -5,8 +5,6 @@ required content of a guarantee of origin, [AIB]; that source names no columns, 
 ours.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 from collections.abc import Callable, Iterable, Mapping

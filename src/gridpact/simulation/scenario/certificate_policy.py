@@ -1,7 +1,5 @@
 """The [certificates] table of a scenario file: the scheme under which generation is certified."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import ISSUER, CertificatePolicy

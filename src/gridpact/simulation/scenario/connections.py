@@ -1,7 +1,5 @@
 """The [network] table of a scenario file, and the buses at which members can be connected."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Times of day in scenario files: `from`, `to` and the days on which a window begins."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

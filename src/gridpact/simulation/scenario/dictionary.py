@@ -4,8 +4,6 @@ A dictionary is converted to the content of a scenario file, in which a frame ta
 path, so that both pass the same checks as files do.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 import os

@@ -1,7 +1,5 @@
 """Distances between buses for network fees: impedance, and membership of a low-voltage grid."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

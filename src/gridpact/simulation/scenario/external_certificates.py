@@ -1,7 +1,5 @@
 """Reading the periods that another registry has certified, from its exported tables."""
 
-from __future__ import annotations
-
 from datetime import UTC, timedelta, timezone
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -3,8 +3,6 @@
 Overrides apply to the parsed content; the file itself is not changed.
 """
 
-from __future__ import annotations
-
 import re
 from copy import deepcopy
 from typing import TYPE_CHECKING, Any

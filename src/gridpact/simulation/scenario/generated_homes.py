@@ -4,8 +4,6 @@ Each draw is a hash of the seed, its purpose and the name of a home, series or b
 to the first homes of a fixed random order, so raising a share adds devices and moves none.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from hashlib import sha256
 from typing import TYPE_CHECKING, Any

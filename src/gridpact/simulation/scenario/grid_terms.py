@@ -1,7 +1,5 @@
 """The tables [grid_charges] and [[import_limit]] of a scenario file."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.grid_terms import DEVICE_MIN_W, GridCharges, ImportLimit, LimitSchedule

@@ -1,7 +1,5 @@
 """The tables [participant.heat_pump] and [weather] of a scenario file."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ This module checks the range of each key. `core.model.asset_checks` checks that 
 is consistent and fits the days of the run, and its problems are mapped back to the keys.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

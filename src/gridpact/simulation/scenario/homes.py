@@ -1,15 +1,22 @@
 """Expansion of a scenario's daily device patterns into absolute times for a run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
-from datetime import timedelta
-from typing import TYPE_CHECKING
+from datetime import date, timedelta, tzinfo
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import (
+    DeferrablePattern,
+    HomePattern,
+    Member,
+    Profiles,
+    Scenario,
+    SlotRow,
+    VehiclePattern,
+)
 from gridpact.core.model.asset_checks import home_problems
 from gridpact.core.model.assets import (
     PEAK_PREMIUM_MICRO_PER_KWH,
+    DailyWindow,
     DeferrableLoad,
     ElectricVehicle,
     Home,
@@ -17,27 +24,12 @@ from gridpact.core.model.assets import (
     Window,
     utc_text,
 )
-from gridpact.core.model.devices import DEFAULT_YEAR
+from gridpact.core.model.devices import DEFAULT_YEAR, Weather
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.calendar import midnight_s, parse_zone, row_of_days
 from gridpact.operations.agents.storage import step, storage_of
 from gridpact.simulation.scenario.price_level import compute_price_scale, scale_default
 from gridpact.simulation.scenario.trips import draw_stay
-
-if TYPE_CHECKING:
-    from datetime import date, tzinfo
-
-    from gridpact.core.model import (
-        DeferrablePattern,
-        HomePattern,
-        Member,
-        Profiles,
-        Scenario,
-        SlotRow,
-        VehiclePattern,
-    )
-    from gridpact.core.model.assets import DailyWindow
-    from gridpact.core.model.devices import Weather
 
 PRECHARGE_S = 7 * SECONDS_PER_DAY
 """Longest history that determines a battery's initial charge."""

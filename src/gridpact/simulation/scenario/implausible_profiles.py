@@ -1,7 +1,5 @@
 """Warnings about valid profiles that are probably in the wrong unit or in swapped columns."""
 
-from __future__ import annotations
-
 from itertools import accumulate
 from typing import TYPE_CHECKING
 

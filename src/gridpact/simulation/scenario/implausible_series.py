@@ -3,8 +3,6 @@
 A remark begins with `!` if no ordinary member has such a curve, and with `?` if some do.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -125,7 +123,8 @@ class Curve:
     @cached_property
     def hourly_shares(self) -> FloatArray:
         """Share of the energy in each hour of the local day."""
-        return np.bincount(self.hours, self.wh / max(self.wh.sum(), 1), 24).astype(np.float64)
+        total_wh = max(float(self.wh.sum()), 1)
+        return np.bincount(self.hours, self.wh / total_wh, 24).astype(np.float64)
 
     @property
     def night_share(self) -> float:

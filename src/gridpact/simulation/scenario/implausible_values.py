@@ -1,7 +1,5 @@
 """Warnings about valid values that are probably mistakes, mostly of the unit."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import timedelta
 from math import inf

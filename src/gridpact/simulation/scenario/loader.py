@@ -3,12 +3,11 @@
 `docs/reference/scenario.md` lists all keys with their units, defaults and ranges.
 """
 
-from __future__ import annotations
-
 import re
+from collections.abc import Mapping
 from importlib import resources
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES
 from gridpact.core.errors import InputError, Problem, shown
@@ -55,9 +54,6 @@ from gridpact.simulation.scenario.series_tables import (
 )
 from gridpact.simulation.scenario.setting_effects import list_ineffective_settings
 from gridpact.simulation.scenario.tariffs import OWN_PRICES, read_own_tariff, read_tariff
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 VERSION = 2
 """Latest version of a scenario. Versions differ in their rules and defaults."""

@@ -1,7 +1,5 @@
 """Market-specific keys of a scenario file. Each mechanism subclasses `SettingsReader`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ The settings in [accounts], [agents] and [battery] apply to all members; a [[par
 override single keys.
 """
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, replace
 from datetime import date
 from typing import TYPE_CHECKING

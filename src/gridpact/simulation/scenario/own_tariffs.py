@@ -1,7 +1,5 @@
 """The prices that participants have with suppliers of their own, slot by slot."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 

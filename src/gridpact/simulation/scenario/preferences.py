@@ -1,7 +1,5 @@
 """Members' preferences for local and green sellers."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.preferences import Preference

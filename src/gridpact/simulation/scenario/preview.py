@@ -1,7 +1,5 @@
 """The preview of `init`: figures of each member that make a misread file obvious."""
 
-from __future__ import annotations
-
 import textwrap
 from dataclasses import dataclass
 from itertools import compress

@@ -1,7 +1,5 @@
 """The level of a scenario's prices, from which its defaults in money derive in any currency."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from statistics import median_high
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 `docs/reference/meter-files.md` explains the keys.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from glob import glob
 from pathlib import Path

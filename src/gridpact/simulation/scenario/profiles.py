@@ -1,18 +1,19 @@
 """Loading of gross energies per member and slot, with the history that forecasts need."""
 
-from __future__ import annotations
-
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
 from itertools import accumulate, chain, pairwise
-from typing import TYPE_CHECKING
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import ProfileLayout, Profiles, ProfileSource, Quality
+from gridpact.core.model import ProfileLayout, Profiles, ProfileSource, Quality, Scenario, Slot
 from gridpact.core.model.assets import Planning, utc_text
 from gridpact.core.model.profiles import SettingNames
+from gridpact.core.quantize import IntArray
 from gridpact.core.registry import MARKETS
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.import_warnings import list_quality_warnings, more_fed_in
@@ -37,15 +38,6 @@ from gridpact.simulation.scenario.implausible_profiles import (
     check_unit,
 )
 from gridpact.simulation.scenario.implausible_values import IMPLAUSIBLE
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-    from typing import Any
-
-    from numpy.typing import NDArray
-
-    from gridpact.core.model import Scenario, Slot
-    from gridpact.core.quantize import IntArray
 
 
 def load_profiles(scenario: Scenario) -> Profiles:

@@ -1,7 +1,5 @@
 """A generated scenario file for meter files. It uses energy sharing, so every day is billed."""
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import dataclass

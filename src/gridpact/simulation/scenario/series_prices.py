@@ -1,7 +1,5 @@
 """The prices that a tariff's time series give to each slot, and the checks of these prices."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
@@ -44,7 +42,7 @@ def apply_series(
         is_microgrid_retail = series.price == "retail" and scenario.mechanism == "microgrid"
         lowest = 0 if series.price == "network_fee" or is_microgrid_retail else -QUANTITY_MAX
         columns[series.price] = average_series(series, slots, zone, lowest)
-    prices = list(map(SlotPrices, *columns.values()))
+    prices = list(map(SlotPrices, *columns.values(), strict=True))
     _check_bands(scenario, slots, prices)
     return prices
 

@@ -1,7 +1,5 @@
 """The tables of a scenario file that give a tariff price as a time series."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from fractions import Fraction

@@ -5,8 +5,6 @@ scenarios that `--market` or Python code moved to another market. Released scena
 running, so each row gives a warning and no error. A setting at its default gives none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple

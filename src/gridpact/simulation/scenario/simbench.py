@@ -4,8 +4,6 @@ Origin, units and licence are in `data/lv_rural2/README.md` and `NOTICE`. The `s
 not needed.
 """
 
-from __future__ import annotations
-
 import csv
 import hashlib
 import io

@@ -1,7 +1,5 @@
 """Names and hashes of a scenario's data files, which identify the inputs of a run."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.energy.grid.reference import list_network_files

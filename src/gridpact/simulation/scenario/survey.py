@@ -1,7 +1,5 @@
 """Generation of a validated scenario from meter files, with a report of how they were read."""
 
-from __future__ import annotations
-
 import dataclasses
 import tempfile
 from collections import defaultdict

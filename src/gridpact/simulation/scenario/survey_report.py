@@ -1,7 +1,5 @@
 """The report of `init` on meter files: each member's energy, and the assumptions behind it."""
 
-from __future__ import annotations
-
 from itertools import groupby, permutations
 from typing import TYPE_CHECKING
 

@@ -3,14 +3,12 @@
 Windows follow the wall clock of the scenario's time zone.
 """
 
-from __future__ import annotations
-
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import TYPE_CHECKING
 
 from gridpact.core.errors import shown
-from gridpact.core.model import SlotPrices, Tariff, TariffWindow
+from gridpact.core.model import Profiles, Scenario, Slot, SlotPrices, Tariff, TariffWindow
 from gridpact.core.text.amounts import HIGHEST_PRICES, LOWEST_RETAIL_MICRO_PER_KWH
 from gridpact.core.units import (
     MICRO_PER_CURRENCY,
@@ -19,15 +17,9 @@ from gridpact.core.units import (
     SECONDS_PER_MINUTE,
 )
 from gridpact.energy.tables.calendar import parse_zone
-from gridpact.energy.tables.toml_table import short_name
+from gridpact.energy.tables.toml_table import TableReader, short_name
 from gridpact.simulation.scenario.daily_windows import WEEKDAYS, check_span, read_days, read_minute
 from gridpact.simulation.scenario.series_prices import apply_series
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from gridpact.core.model import Profiles, Scenario, Slot
-    from gridpact.energy.tables.toml_table import TableReader
 
 PRICE_KEYS = ("feed_in_micro_per_kwh", "retail_micro_per_kwh")
 SERIES_KEYS = ("retail_series", "feed_in_series", "network_fee_series")

@@ -1,7 +1,5 @@
 """Cars' trips: their keys in a scenario file, and the draws that vary them from day to day."""
 
-from __future__ import annotations
-
 import math
 from random import Random
 from typing import TYPE_CHECKING

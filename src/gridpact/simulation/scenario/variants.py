@@ -1,7 +1,5 @@
 """Parameter sweeps: all combinations of field overrides, validated before any of them runs."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import pickle

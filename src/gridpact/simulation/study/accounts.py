@@ -1,7 +1,5 @@
 """Running sums of the members' bills in a study."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Checks whether a scenario gives exactly the same results on arrays as on a ledger."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from functools import cache
 from typing import TYPE_CHECKING, Any

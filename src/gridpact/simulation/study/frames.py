@@ -1,7 +1,5 @@
 """Data frames that grow during a study."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import polars as pl

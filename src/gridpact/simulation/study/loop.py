@@ -1,7 +1,5 @@
 """Slot-by-slot simulation of households, grid and meters with a market that has no ledger."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 import numpy as np
@@ -150,7 +148,7 @@ class SlotLoop:
         if self._lines is None or not len(trades) or self._lines.can_carry_all(slot, expected_wh):
             return DeliverableTrades((), None), cut_wh
         columns = (trades.offer.tolist(), trades.bid.tolist(), trades.energy_wh.tolist())
-        listed = list(map(Trade, range(len(trades)), *columns))
+        listed = list(map(Trade, range(len(trades)), *columns, strict=True))
         is_shared = self.scenario.settlement is Settlement.METERED
         carried, exempt_wh = self._lines.carry(
             slot, expected_wh.tolist(), listed, is_shared=is_shared

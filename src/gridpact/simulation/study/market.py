@@ -1,7 +1,5 @@
 """An order-book market whose accounts, orders and bills are arrays."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING

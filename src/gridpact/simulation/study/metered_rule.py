@@ -5,8 +5,6 @@ The function returns a buying and a selling price for all of each member's impor
 makes shared energy bear the network fee as in every market.
 """
 
-from __future__ import annotations
-
 from numbers import Real
 from typing import TYPE_CHECKING, Any
 

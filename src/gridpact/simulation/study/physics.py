@@ -3,8 +3,6 @@
 The runs of a sweep over seeds, prices or markets often differ only in money.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from hashlib import sha256
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """The result of a study, which sweeps and comparisons read whichever path computed it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 

@@ -1,8 +1,7 @@
 """Entry point of a study: the array path day by day, or else the engine `memory`."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -11,7 +10,7 @@ import numpy as np
 import polars as pl
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Settlement, SlotResult
+from gridpact.core.model import Scenario, Settlement, SlotResult
 from gridpact.core.registry import BUILT_IN_ORDER_BOOKS, MARKETS, load
 from gridpact.core.scratch import scratch_folder
 from gridpact.core.user_functions import name_function, takes_totals
@@ -23,7 +22,7 @@ from gridpact.node.engine.identity import MEMORY
 from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS, TracedSlot
 from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS, SolvedSlot
 from gridpact.simulation.reports.export.tables import build_frame
-from gridpact.simulation.reports.physics import sum_carbon
+from gridpact.simulation.reports.physics import CarbonTotals, sum_carbon
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.baseline import (
     pair_with_baseline,
@@ -49,10 +48,6 @@ from gridpact.simulation.study.settlement import add_up
 from gridpact.simulation.study.transactions import TransactionCounter
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from gridpact.core.model import Scenario
-    from gridpact.simulation.reports.physics import CarbonTotals
     from gridpact.simulation.study.loop import SlotRecord
 
 CARBON_MAX_UG = 2**62
@@ -220,7 +215,7 @@ class _ArrayStudy:
         if self._physics is None:
             return
         day = self._physics.observe_day(first, deliveries, cuts)
-        self._grid_slots.extend(map(SolvedSlot, results, day.grids))
+        self._grid_slots.extend(map(SolvedSlot, results, day.grids, strict=True))
         self._counter.add_sizes(day.allotment_bytes)
 
     def _summarize_slot(self, record: SlotRecord) -> SlotResult:

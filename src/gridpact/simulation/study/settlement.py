@@ -4,8 +4,6 @@ These functions compute the sums of the bill lines that `markets/order_book/ledg
 has at most one order in a slot, so it never resells.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
@@ -126,7 +124,7 @@ def settle_metered(
             bought_wh = split_in_proportion(rest_wh, demand_wh, contracts.id_rank)
             sold_wh = split_in_proportion(rest_wh, supply_wh, contracts.id_rank)
             shares = (bought_wh, sold_wh, price * bought_wh, price * sold_wh)
-            exchange = Exchange(*map(np.add, exchange, shares))
+            exchange = Exchange(*map(np.add, exchange, shares, strict=True))
         turnover_nano = add_up(exchange.paid_nano)
         shortage_wh, excess_wh = import_wh - exchange.bought_wh, export_wh - exchange.sold_wh
         bills = build_bills(contracts, exchange, shortage_wh, excess_wh)

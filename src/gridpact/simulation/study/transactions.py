@@ -4,8 +4,6 @@ MessagePack writes an integer below 128 in one byte and larger ones in up to nin
 order or a reading is therefore that of a sample with zeros, plus the extra bytes of its numbers.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from itertools import groupby

@@ -1,7 +1,5 @@
 """`gridpact.clear` agrees with `gridpact market clear` for order books and microgrids."""
 
-from __future__ import annotations
-
 import csv
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`clear_auction` gives the same trades for every column type, and reports invalid input."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

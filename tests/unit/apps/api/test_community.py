@@ -1,7 +1,5 @@
 """The office from Python: plans, request ids, warnings and the history."""
 
-from __future__ import annotations
-
 import json
 from concurrent.futures import ThreadPoolExecutor
 from datetime import date

@@ -4,8 +4,6 @@ Method: a small day runs through three markets in this process, one of which rej
 markets are then run individually.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Dictionaries, data frames, market rules and strategies in `gridpact.run`."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import traceback

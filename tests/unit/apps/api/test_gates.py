@@ -1,7 +1,5 @@
 """`Result.gates`: the rounds of a request market as a data frame."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

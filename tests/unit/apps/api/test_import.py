@@ -1,7 +1,5 @@
 """`import gridpact` is instant; its names load when they are used."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

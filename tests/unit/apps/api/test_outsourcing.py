@@ -1,7 +1,5 @@
 """`gridpact.outsource`: it agrees with its command and with `trace`, and names bad arguments."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """`gridpact.run` on the six homes that ship with the package: tables, files, proofs, notebooks."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

@@ -1,7 +1,5 @@
 """Runs, sweeps and comparisons disclose netting, settings without effect and grid violations."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import polars as pl

@@ -1,7 +1,5 @@
 """Sweeps validate the whole grid first, and run every combination exactly once."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from hashlib import sha256

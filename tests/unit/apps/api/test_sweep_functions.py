@@ -1,8 +1,6 @@
 """Sweeps over a researcher's own rules and strategies, and rules on metered totals."""
 
 # ruff: noqa: ARG005 - a rule's number of arguments decides how it is called
-from __future__ import annotations
-
 import importlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Sweeps report the gains of independent runs by member and group, with intervals over seeds."""
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import replace
 from itertools import product

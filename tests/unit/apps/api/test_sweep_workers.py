@@ -1,7 +1,5 @@
 """Sweeps on several processes, of which one is killed while it works."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

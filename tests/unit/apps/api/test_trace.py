@@ -1,7 +1,5 @@
 """`gridpact.trace`: files, networks and arrays give the same tables; refusals name arguments."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from pathlib import Path

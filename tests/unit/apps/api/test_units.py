@@ -1,7 +1,5 @@
 """`convert_units`, and the units that the workbook and the CSV files share with it."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 from random import Random

@@ -1,7 +1,5 @@
 """A small run, made once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """A small scenario on a user's own CSV, and a way to call the command as a user would."""
 
-from __future__ import annotations
-
 import io
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """Every command has help with an example and clear errors; also tests `market clear auction`."""
 
-from __future__ import annotations
-
 import csv
 from importlib import import_module
 from pathlib import Path

@@ -1,7 +1,5 @@
 """JIT compilation prints one notice, and loading cached code prints none."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.apps.cli.jit_notice import NOTE, announce_compilation

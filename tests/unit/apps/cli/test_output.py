@@ -1,7 +1,5 @@
 """The output of commands on stdout and stderr."""
 
-from __future__ import annotations
-
 import io
 import sys
 from pathlib import Path

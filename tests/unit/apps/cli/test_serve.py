@@ -1,7 +1,5 @@
 """Input that `gridpact serve` rejects before it starts."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 

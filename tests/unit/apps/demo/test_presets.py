@@ -1,7 +1,5 @@
 """Each paper's demo, founded in one process by the replicas of its engine."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import datetime
 

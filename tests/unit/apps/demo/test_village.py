@@ -1,7 +1,5 @@
 """The demo village on a stepped clock: its addresses, its market, its guests and its history."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """The manual as a site: whole, without a dead link, and alone on a disk."""
 
-from __future__ import annotations
-
 import re
 import xml.etree.ElementTree as ET
 from html.parser import HTMLParser

@@ -1,7 +1,5 @@
 """The generated reference of transactions agrees with the handlers and their recorded results."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from pathlib import Path

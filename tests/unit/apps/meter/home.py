@@ -1,7 +1,5 @@
 """Invented consumption histories of a household."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """Builders of invented meter messages in each serial protocol."""
 
-from __future__ import annotations
-
 import binascii
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM

@@ -1,7 +1,5 @@
 """Analysis of a household: base load, unusual days, forecasts, costs and surplus."""
 
-from __future__ import annotations
-
 import random
 from datetime import UTC, date, datetime
 from types import SimpleNamespace

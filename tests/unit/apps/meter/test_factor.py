@@ -1,7 +1,5 @@
 """A meter's factor: exact values, and a store whose factor changes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from contextlib import closing

@@ -1,7 +1,5 @@
 """A change of the source that keeps the registers' names."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sqlite3

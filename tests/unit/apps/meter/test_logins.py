@@ -1,7 +1,5 @@
 """Logins of the HTTP source, a device's own errors, and passwords in messages."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Submitting readings and orders over HTTP to a real ledger."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Finding registers in the JSON messages of devices."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

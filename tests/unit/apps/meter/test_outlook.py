@@ -1,7 +1,5 @@
 """The names under which a meter publishes, and its setpoints while the server is unreachable."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing, suppress
 from datetime import datetime

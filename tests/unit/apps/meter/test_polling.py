@@ -1,7 +1,5 @@
 """The meter program's requests in each slot, and the changes that it still notices."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from contextlib import ExitStack, closing, suppress

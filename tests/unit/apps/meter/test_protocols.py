@@ -1,7 +1,5 @@
 """Decoders of the serial protocols, and the diagnosis of unreadable data."""
 
-from __future__ import annotations
-
 import random
 from itertools import permutations
 

@@ -1,7 +1,5 @@
 """Which registers the running meter program records, and when it asks for their names."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

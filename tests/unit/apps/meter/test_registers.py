@@ -1,7 +1,5 @@
 """Tracking cumulative registers through gaps, outliers and resets."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """The running meter program: how it dates readings, and how much memory it holds."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

@@ -1,7 +1,5 @@
 """Validation of the settings, and the commands `init` and `show`."""
 
-from __future__ import annotations
-
 import pytest
 from tests.unit.apps.cli.small_run import call
 

@@ -1,7 +1,5 @@
 """The meter stops at whatever moment of an MQTT exchange its cancellation arrives."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 
@@ -16,7 +14,7 @@ LOOP_TURNS = 200
 
 
 class StubClient:
-    """An MQTT client that loses a cancellation in one operation, as aiomqtt does in Python 3.11."""
+    """An MQTT client that loses a cancellation in one operation."""
 
     def __init__(self, losing, is_losing):
         self._losing, self._is_losing = losing, is_losing

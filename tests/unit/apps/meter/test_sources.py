@@ -1,7 +1,5 @@
 """Sources reading from real files, pseudo-terminals and local servers."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

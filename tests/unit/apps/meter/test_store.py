@@ -1,7 +1,5 @@
 """The meter's store through crashes, clock jumps and silent registers."""
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Settings, sites, passphrases and arguments of the server commands, without systemd."""
 
-from __future__ import annotations
-
 import json
 import os
 import platform

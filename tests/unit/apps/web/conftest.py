@@ -1,7 +1,5 @@
 """A community with two members, served to a client in this process."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A test client for the office's pages, with helpers that act like a browser."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@
 At the small size, the kinds of folder that have the same route divide its users among them.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from contextlib import closing, contextmanager

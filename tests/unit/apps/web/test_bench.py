@@ -1,7 +1,5 @@
 """The web benchmark, which starts a server, requests pages and stops it."""
 
-from __future__ import annotations
-
 from gridpact.apps.web.bench import bench_web
 
 

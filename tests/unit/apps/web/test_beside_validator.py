@@ -1,7 +1,5 @@
 """A validator's web app while the validator is running, unreachable or without a quorum."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from base64 import b64encode

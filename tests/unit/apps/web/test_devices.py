@@ -1,7 +1,5 @@
 """Members' own devices in a billing community: accepted readings and their visibility."""
 
-from __future__ import annotations
-
 import asyncio
 import tomllib
 

@@ -1,7 +1,5 @@
 """A value gets the same checks wherever it is entered."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime, timedelta
 from html import unescape

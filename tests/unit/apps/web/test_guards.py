@@ -1,7 +1,5 @@
 """Headers of every response, and requests that must be rejected."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

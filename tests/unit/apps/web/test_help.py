@@ -1,7 +1,5 @@
 """The help inside the app: its texts fit the pages, and each user finds the right topic."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The pages and the HTTP API of a live simulation."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The manual inside the web app."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from shutil import copytree, ignore_patterns

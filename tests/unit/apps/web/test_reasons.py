@@ -1,7 +1,5 @@
 """Bad inputs yield translatable problems with the right values, for pages in any language."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from datetime import date

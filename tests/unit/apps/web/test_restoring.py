@@ -1,7 +1,5 @@
 """A backup made while the web app was in use can be restored and served."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, timedelta
 
 from tests.support.community_folder import KEY, day_file, take, unlock

@@ -1,7 +1,5 @@
 """A small community, its documents, and what its bank writes about them."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

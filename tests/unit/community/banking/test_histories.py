@@ -5,8 +5,6 @@ besides, in parts or twice, and the bank's files overlap. What is open must be w
 for less what the bank moved, and no more may be collected than they ask for.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from datetime import date, datetime, timedelta

@@ -1,7 +1,5 @@
 """Each row of the bank counts once, for the documents that it names, and nothing is guessed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import date, datetime

@@ -1,7 +1,5 @@
 """Collections and payouts: valid files, each document once, what the bank would refuse left out."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, datetime

@@ -1,7 +1,5 @@
 """Bank files through `read_bank_file`, and ZIP archives. All people are invented."""
 
-from __future__ import annotations
-
 import zipfile
 from datetime import date
 from pathlib import Path

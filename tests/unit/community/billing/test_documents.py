@@ -1,7 +1,5 @@
 """What a community writes to its members keeps the rules of EN 16931, whatever their VAT is."""
 
-from __future__ import annotations
-
 import dataclasses
 from datetime import date
 from itertools import product

@@ -1,7 +1,5 @@
 """A community that another program has billed up to October."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

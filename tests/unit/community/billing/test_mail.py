@@ -1,7 +1,5 @@
 """Each document goes out once, by a mail server that the test runs on this machine."""
 
-from __future__ import annotations
-
 import ssl
 import threading
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Members with the same name are told apart by their member numbers."""
 
-from __future__ import annotations
-
 from tests.support.community_folder import ADA, SUN, join, month, new_office
 from tests.support.tariff_settings import close_period
 from typer.testing import CliRunner

@@ -1,7 +1,5 @@
 """The member table, export and erasure in an organiser's market."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from datetime import date
 from pathlib import Path

@@ -3,8 +3,6 @@
 Rosa (m1, private) and Sol (m5, standard VAT) each feed in 32 kWh a day, on 29 and 30 November.
 """
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import replace
 from datetime import UTC, date, datetime

@@ -1,7 +1,5 @@
 """Folders of format 1 with shared ids, shared numbers or row numbers are repaired on import."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

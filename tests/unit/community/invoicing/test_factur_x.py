@@ -1,7 +1,5 @@
 """The XML keeps the rules of EN 16931, and bookkeeping programs find the printed numbers in it."""
 
-from __future__ import annotations
-
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress

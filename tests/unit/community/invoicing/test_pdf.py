@@ -1,7 +1,5 @@
 """A page says what a member needs, in its language, and takes every text as text."""
 
-from __future__ import annotations
-
 import io
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """A Swiss community bills in francs with QR-bills, and books its bank's collective credits."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, date, datetime
 

@@ -1,7 +1,5 @@
 """A community outside Austria and Germany closes a month with its own tax profile."""
 
-from __future__ import annotations
-
 import io
 import re
 from datetime import UTC, date, datetime

@@ -1,7 +1,5 @@
 """A member keeps its id and its number, or the table is rejected with the rows at fault."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -3,8 +3,6 @@
 Method: commands on a community's folder; members sign with the files that they have.
 """
 
-from __future__ import annotations
-
 import base64
 from pathlib import Path
 

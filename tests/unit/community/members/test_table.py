@@ -3,8 +3,6 @@
 Method: small tables in the words of spreadsheets in use, then one mistake each.
 """
 
-from __future__ import annotations
-
 import zipfile
 from datetime import date
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A Swiss community pays out with files in francs, and books the bank's debits."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime
 
 import pytest

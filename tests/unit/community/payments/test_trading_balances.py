@@ -1,7 +1,5 @@
 """Booking payments in a market, whose slots post to daily bills and reserve money for orders."""
 
-from __future__ import annotations
-
 from tests.support.trading_community import admit, run
 from tests.support.trading_invoices import TABLE, list_documents, report, start, trade
 

@@ -1,7 +1,5 @@
 """Days that the grid operator never delivers are filled, so that a month can be closed."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 import pytest

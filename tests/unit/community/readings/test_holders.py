@@ -3,8 +3,6 @@
 Ada's metering point gets 8 shared kWh a day, which cost 96 cents.
 """
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

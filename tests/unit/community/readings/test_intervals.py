@@ -1,7 +1,5 @@
 """Meters with different intervals give the same bills, in whichever order they are imported."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """What the grid operator split is what a community bills, whatever meters say later."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Fees and comparison prices apply from their dates, and one-off fees are billed exactly once."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 

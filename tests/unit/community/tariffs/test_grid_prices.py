@@ -1,7 +1,5 @@
 """Prices of energy from and to the grid, from the settings to documents and their corrections."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, date, datetime
 

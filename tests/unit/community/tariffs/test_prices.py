@@ -3,8 +3,6 @@
 Ada takes 8 kWh from Sun on each day, at 12 cents of which Sun gets 10.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 import pytest

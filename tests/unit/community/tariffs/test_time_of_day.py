@@ -1,7 +1,5 @@
 """Prices by time of day, from the settings through the ledger to the invoice."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, timedelta
 from random import Random
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """The office's commands on a trading community: members, terms, meters, status and erasure."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The agents that the office runs, and the command that instructs them."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

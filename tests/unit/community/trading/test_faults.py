@@ -1,7 +1,5 @@
 """Clock changes, outages and awkward files, followed from the import to the invoices."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from zoneinfo import ZoneInfo
 

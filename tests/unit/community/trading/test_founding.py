@@ -1,7 +1,5 @@
 """Founding a trading community, alone or with partner validators."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from importlib import resources

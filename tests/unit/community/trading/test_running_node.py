@@ -1,7 +1,5 @@
 """The office's commands while the community's node owns the ledger."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

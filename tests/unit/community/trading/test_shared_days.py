@@ -1,7 +1,5 @@
 """A trading community that shares its energy by key until its market's first day."""
 
-from __future__ import annotations
-
 import shutil
 from datetime import date
 

@@ -1,7 +1,5 @@
 """Founding a network with one exchange of files, and preparing a later validator."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

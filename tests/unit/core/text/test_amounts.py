@@ -1,7 +1,5 @@
 """Formatting of amounts, checked against the decimal module."""
 
-from __future__ import annotations
-
 from decimal import ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal, localcontext
 
 from hypothesis import given

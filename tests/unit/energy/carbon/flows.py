@@ -1,7 +1,5 @@
 """Small and random balanced flows, and a dense reference solver for the extended network."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Allocation in integer micrograms conserves carbon, in total and by kind."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

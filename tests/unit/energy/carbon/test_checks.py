@@ -1,7 +1,5 @@
 """Invalid flows are rejected with the snapshot, the element and the value."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

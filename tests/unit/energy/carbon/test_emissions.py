@@ -1,7 +1,5 @@
 """Emission factors and coal curves; tests/papers checks the published examples."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Batched series: results match one batch, storage carries over, and errors name the snapshot."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

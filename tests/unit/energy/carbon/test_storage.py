@@ -1,7 +1,5 @@
 """Storage absorbs carbon when charging and releases all of it when discharging."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Tracing of degenerate flows, invalid input and streams; property tests cover the equations."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

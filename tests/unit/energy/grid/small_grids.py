@@ -1,7 +1,5 @@
 """Small networks and shared functions for the grid tests."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

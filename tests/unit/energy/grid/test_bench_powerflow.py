@@ -1,7 +1,5 @@
 """The bench of the power flow: its figures are complete and match the manual."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.lab.benches.powerflow import bench_powerflow

@@ -1,7 +1,5 @@
 """CSV networks: the built-in grid, optional columns, and errors reported by line."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The network is `cases/grid/csv_feeders`: station - trunk (100 A) - near - branch
 - feeder-2 - other. At 1 pu, 100 A at 0.4 kV is 69.28 kW, or 17.3 kWh in 15 minutes.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from random import Random

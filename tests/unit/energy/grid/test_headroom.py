@@ -1,7 +1,5 @@
 """The bound that spares power flows, compared with the power flows themselves."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Limit violations: their element, value, severity and order."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from tests.unit.energy.grid.small_grids import chain, load_at, power_flow

@@ -1,7 +1,5 @@
 """pandapower import: supported, skipped and rejected elements; `test_power_flow` checks results."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """power-grid-model import: agreement with its own solution, and skipped or rejected components."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

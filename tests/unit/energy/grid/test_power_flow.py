@@ -3,8 +3,6 @@
 The oracle tests run pandapower itself; these cases need no other solver.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import acos, atan, degrees, sqrt, tan
 

@@ -1,7 +1,5 @@
 """Network references: the four valid forms, and errors for invalid ones."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Routing graphs: integer capacities, merged busbars, and only energised branches."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from pathlib import Path

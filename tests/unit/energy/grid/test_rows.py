@@ -1,7 +1,5 @@
 """Parsing of missing values, numbers and flags in the rows of network files."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Topology processing: busbars, open branch ends and energised buses."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tests.unit.energy.grid.small_grids import IDEAL, cable, chain, network

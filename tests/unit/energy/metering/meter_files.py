@@ -1,7 +1,5 @@
 """Small scenarios around a meter file, for tests of all the ways to write one."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta

@@ -3,8 +3,6 @@
 Method: readings on the UTC axis, labelled by the wall clock in each way that is in use, read back.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta, timezone
 from pathlib import Path
 from zoneinfo import ZoneInfo

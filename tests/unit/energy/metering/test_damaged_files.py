@@ -3,8 +3,6 @@
 Method: files of every layout and policy, cut and scribbled over at random.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -4,8 +4,6 @@ Method: one table of exact readings, written in every layout, unit, label and in
 back.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from fractions import Fraction

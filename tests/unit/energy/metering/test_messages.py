@@ -1,7 +1,5 @@
 """Grid operators' messages: values, versions, and the files that are rejected."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import zipfile

@@ -3,8 +3,6 @@
 Method: a good file with faults planted in known places, for every policy.
 """
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 

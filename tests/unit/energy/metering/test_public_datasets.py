@@ -3,8 +3,6 @@
 Method: small made-up files in their exact form. The real ones are not part of this repository.
 """
 
-from __future__ import annotations
-
 from datetime import date, datetime, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo

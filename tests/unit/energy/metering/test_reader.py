@@ -1,7 +1,5 @@
 """The reader applies a format profile exactly, and never drops a reading silently."""
 
-from __future__ import annotations
-
 import random
 import tomllib
 from datetime import date, datetime, timedelta
@@ -55,7 +53,7 @@ def stamps(first, count, minutes=60):
 
 
 def hourly(values, first="2024-06-01", header="time,kwh"):
-    return [header, *map("{},{}".format, stamps(first, len(values)), values)]
+    return [header, *map("{},{}".format, stamps(first, len(values)), values, strict=True)]
 
 
 def energies(data):
@@ -83,7 +81,10 @@ def test_a_wide_file_has_a_series_for_each_column_and_direction(read):
 def test_each_slot_is_the_exact_sum_rounded_once(read, decimals):
     rng = random.Random(decimals)
     values = [Decimal(rng.randrange(10**decimals)).scaleb(-decimals) for _ in range(1440)]
-    data = read(PLAIN, ["time,kwh", *map("{},{:f}".format, stamps("2024-06-01", 1440, 1), values)])
+    data = read(
+        PLAIN,
+        ["time,kwh", *map("{},{:f}".format, stamps("2024-06-01", 1440, 1), values, strict=True)],
+    )
     sums = [1000 * sum(values[i : i + 15]) for i in range(0, 1440, 15)]
     assert energies(data)["m/import"] == [int(s.quantize(1, ROUND_HALF_EVEN)) for s in sums]
 

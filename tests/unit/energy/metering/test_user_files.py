@@ -3,8 +3,6 @@
 Method: one table of readings, written in each form and read back with as few keys as possible.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Small networks for the routing tests, defined by branch tables."""
 
-from __future__ import annotations
-
 from random import Random
 
 from gridpact.core.model.grid import BusTrade

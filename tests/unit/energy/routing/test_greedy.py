@@ -4,8 +4,6 @@ Networks are tables of (branch, from, to, capacity in W, loss in ppm per MW). Sl
 so capacities in W equal those in Wh.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Loss-minimising routing: never worse than greedy, and correct in analytic cases."""
 
-from __future__ import annotations
-
 import sys
 from random import Random
 

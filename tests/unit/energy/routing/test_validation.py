@@ -1,7 +1,5 @@
 """Path validation: valid queues pass, and each fault is detected and identified."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

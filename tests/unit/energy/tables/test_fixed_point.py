@@ -3,8 +3,6 @@
 Method: against Decimal with room for every digit.
 """
 
-from __future__ import annotations
-
 from decimal import Decimal
 from fractions import Fraction
 

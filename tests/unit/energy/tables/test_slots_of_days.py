@@ -4,8 +4,6 @@ Method: many zones and lengths around changes of clocks; files whose rows are to
 a reader of a few lines adds up again.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, timedelta
 from itertools import chain, pairwise

@@ -1,7 +1,5 @@
 """The agent benchmark reports its metrics for every planning method."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -1,7 +1,5 @@
 """The certificate benchmark reports its metrics for every run length."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.call_counts import count_calls
 

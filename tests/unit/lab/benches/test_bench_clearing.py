@@ -1,7 +1,5 @@
 """The bench of the auction: its figures are complete and its books are seeded."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.lab.benches.clearing import bench_clearing, random_book

@@ -1,7 +1,5 @@
 """The community benchmark runs its commands and reports their cost."""
 
-from __future__ import annotations
-
 from gridpact.lab.benches.community import bench_community
 
 

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from gridpact.lab.benches.outsourcing import bench_outsourcing

@@ -1,7 +1,5 @@
 """The tracing benchmark's flows balance and reverse, and all solvers agree."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from gridpact.energy.carbon import check_flow

@@ -1,7 +1,5 @@
 """The bench of certificate checks: its figures are there, and its windows are certified."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.lab.benches.verify import bench_verify

@@ -1,7 +1,5 @@
 """The day client's transactions are accepted, and each day changes the voting weights."""
 
-from __future__ import annotations
-
 import asyncio
 from itertools import islice
 from pathlib import Path

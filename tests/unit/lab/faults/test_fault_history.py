@@ -1,7 +1,5 @@
 """Client histories checked against ledgers: a valid one passes and each anomaly is detected."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import inf
 

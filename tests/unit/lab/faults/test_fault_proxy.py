@@ -1,7 +1,5 @@
 """A relay between two local sockets, with and without injected faults."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager

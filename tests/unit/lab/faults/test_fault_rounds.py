@@ -1,7 +1,5 @@
 """The order in which faults are drawn, and adjustable clocks."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

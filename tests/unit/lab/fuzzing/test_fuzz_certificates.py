@@ -1,7 +1,5 @@
 """Each corrupted certificate is rejected or harmless, and a faulty verifier is detected."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.lab.fuzzing import certificates as study

@@ -1,7 +1,5 @@
 """The model checker misses no state, detects every mutant and passes the correct protocols."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.consensus.pbft.messages import Commit

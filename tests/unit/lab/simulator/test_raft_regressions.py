@@ -1,7 +1,5 @@
 """Minimal regression tests for Raft bugs found by simulation and by code review."""
 
-from __future__ import annotations
-
 from random import Random
 
 from gridpact.consensus.configuration import configuration_of

@@ -1,7 +1,5 @@
 """Trace replay reproduces runs, reports divergences and checks invariants."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """Unit tests of the simulator's components."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Traces of replicas that a test drives by hand, with keyed hashes for signatures."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Every rejection also asserts that nothing changed. Permuting a phase's transacti
 closure commutes with all of them.
 """
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

@@ -1,7 +1,5 @@
 """Requests for erasure, and their confirmations."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.erasure_cases import confirm, request, world
 

@@ -1,7 +1,5 @@
 """Deposits apply at barriers, withdrawals need available funds, and money is conserved."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.ledger_harness import AUDITOR, OPERATOR, SLOT, UNIT, Bench, genesis_with
 from tests.support.lifecycle_cases import apply, pass_barrier

@@ -3,8 +3,6 @@
 Conflicts are resolved by signed content, never by order of arrival.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.ledger_harness import (

@@ -1,7 +1,5 @@
 """A cycle's market-based carbon follows retired certificates and agrees with all statements."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.allowance_harness import RULES, AllowanceBench, allocation

@@ -1,7 +1,5 @@
 """A complete carbon cycle based on the carbon traced on the same chain."""
 
-from __future__ import annotations
-
 import msgspec
 from tests.support.allowance_harness import RULES, AllowanceBench, allocation
 

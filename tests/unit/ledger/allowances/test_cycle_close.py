@@ -1,7 +1,5 @@
 """Closing a cycle under each policy, with hand-calculated expected values."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.allowance_harness import PERSONAL, RULES, UNIT_UG, AllowanceBench, allocation

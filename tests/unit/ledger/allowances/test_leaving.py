@@ -1,7 +1,5 @@
 """Account closure with allowances: when it is allowed and how the allowances are booked."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.allowance_harness import UNIT_UG, AllowanceBench, allocation
 from tests.support.ledger_harness import Signed

@@ -3,8 +3,6 @@
 Ann used 2,000 Wh and emitted 576,978,022 ug; Bob used 200 Wh, generated 900 and emitted 8,000,000.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.allowance_harness import RULES, UNIT_UG, AllowanceBench, allocation

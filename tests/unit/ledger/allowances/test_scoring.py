@@ -1,7 +1,5 @@
 """The carbon score component: which members have it, and from when."""
 
-from __future__ import annotations
-
 from tests.support.allowance_harness import UNIT_UG, AllowanceBench, allocation
 from tests.support.ledger_harness import MARKET
 

@@ -1,7 +1,5 @@
 """Anchoring records at most one child chain block per height and leaves no gaps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import wraps
 from random import Random

@@ -5,8 +5,6 @@ depend only on the block and the preceding state, not on the engine, the header 
 state was restored from a store.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 

@@ -3,8 +3,6 @@
 The bench checks them after every block of every test; these tests corrupt one value at a time.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.balances import balance_violations

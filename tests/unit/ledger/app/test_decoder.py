@@ -1,7 +1,5 @@
 """Stateless validation rejects bad transactions, with codes in the documented order."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.allowance_bodies import ALLOWANCE_BODIES

@@ -1,7 +1,5 @@
 """Genesis files round-trip to the hashed bytes, and invalid files get actionable errors."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -4,8 +4,6 @@ Proofs are built from a running chain, as a host builds them from its store, and
 modified in turn.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -1,7 +1,5 @@
 """Each transaction type is permitted to exactly the roles in the documentation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -3,8 +3,6 @@
 The expected values of the valid day are hand-calculated in `carbon_harness`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import permutations
 

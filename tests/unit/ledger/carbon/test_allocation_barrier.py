@@ -3,8 +3,6 @@
 The expected values of the valid day are hand-calculated in `carbon_harness`.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.carbon_harness import (

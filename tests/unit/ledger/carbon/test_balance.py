@@ -3,8 +3,6 @@
 The tests first corrupt single state values and then mutate the handler itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import msgspec

@@ -1,7 +1,5 @@
 """The ledger's comparison of the validators' own carbon results with the allocation."""
 
-from __future__ import annotations
-
 from unittest.mock import Mock
 
 import msgspec

@@ -4,8 +4,6 @@ The same scripts run on the pure state machine of `ledger.settlement.arbitration
 payments, strikes and accepted result must match it. A fee is 100; the data centre costs 501.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

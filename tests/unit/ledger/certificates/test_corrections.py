@@ -3,8 +3,6 @@
 Members that bought or retired certificates in good faith keep them.
 """
 
-from __future__ import annotations
-
 from tests.support.certificate_harness import CertificateBench, next_slot
 from tests.support.ledger_harness import METERING, OPERATOR, TARIFF
 

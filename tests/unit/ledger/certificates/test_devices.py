@@ -1,7 +1,5 @@
 """Devices behind a meter earn certificates, and no Wh is certified twice."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.certificate_harness import GRANULAR, ISSUER, ROOF, CertificateBench, next_slot

@@ -1,7 +1,5 @@
 """Externally certified energy is detected per slot, reported once and never certified locally."""
 
-from __future__ import annotations
-
 from tests.support.certificate_harness import CertificateBench, next_slot
 from tests.support.ledger_harness import DAY, LENGTH_S, SLOT
 

@@ -1,7 +1,5 @@
 """The life cycle of a certificate: issued for a metered Wh, transferred and retired once."""
 
-from __future__ import annotations
-
 from tests.support.certificate_harness import CertificateBench
 
 from gridpact.core.model import Verdict

@@ -3,8 +3,6 @@
 The rooftop plant generates 900 Wh in the first slot. Prices are micro-currency per kWh.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.certificate_harness import GOOD, GRANULAR, ZONE, CertificateBench, next_slot

@@ -3,8 +3,6 @@
 Sun sells 500 Wh with certificates to Ann, and Bob sells 300 Wh without to Cem.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.certificate_harness import ROOF, CertificateBench, next_slot

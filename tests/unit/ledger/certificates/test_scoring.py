@@ -1,7 +1,5 @@
 """The certificate score component: attribution and validity period."""
 
-from __future__ import annotations
-
 import msgspec
 from tests.support.certificate_harness import GRANULAR, CertificateBench, next_slot
 from tests.support.ledger_harness import DAY, MARKET

@@ -1,7 +1,5 @@
 """In schemes with `with_trades`, certificates are delivered with the energy sold."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.certificate_harness import CertificateBench

@@ -1,7 +1,5 @@
 """Deferred transactions apply at the next barrier in an order independent of their arrival."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 from tests.support.carbon_harness import ANN, BOB, SLOTS, fresh, settle, statement

@@ -4,8 +4,6 @@ Validators can replace the operator only with a quorum of identical requests aft
 delay.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import pytest

@@ -3,8 +3,6 @@
 Three members hold ten allowances each. Prices are micro-currency per allowance.
 """
 
-from __future__ import annotations
-
 import pytest
 from tests.support.allowance_harness import SCHEME, AllowanceBench, allocation
 from tests.support.ledger_harness import Signed

@@ -3,8 +3,6 @@
 Roots are compared with hand-built RFC 6962 trees, and each hashed field is changed in turn.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 import msgspec

@@ -3,8 +3,6 @@
 The signed bytes are rebuilt from the fields, independently of the implementation's slicing.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Annotated
 

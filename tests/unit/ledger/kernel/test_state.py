@@ -4,8 +4,6 @@ The tests use made-up namespaces, since the kernel does not interpret values. Sa
 are recomputed with the standard library.
 """
 
-from __future__ import annotations
-
 import hmac
 from hashlib import sha256
 

@@ -4,8 +4,6 @@ Tests that need leaves at a chosen depth patch the key hash to the identity, sin
 cannot be chosen. `tests/properties` compares the map with its definition on random content.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from hashlib import sha256
 

@@ -3,8 +3,6 @@
 The eight leaves, the roots and the proofs are those that implementations of RFC 6962 share.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.core.errors import InvariantError

@@ -1,7 +1,5 @@
 """Errors about unsupported versions tell the user which release to install."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

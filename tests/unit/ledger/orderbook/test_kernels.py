@@ -3,8 +3,6 @@
 Each is compared with Python integers or Python's sort at the limits of its range.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Uniform-price clearing of books that can be checked by hand."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.core.model import TieRule

@@ -1,7 +1,5 @@
 """A market's slots never overlap, regardless of the length of a day's last slot."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.ledger_harness import LENGTH_S, MARKET, PRICES, SLOT, TARIFF, Bench

@@ -1,7 +1,5 @@
 """Settlement by metered energy, with hand-calculated amounts."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.ledger_harness import (
     DAY,

@@ -1,7 +1,5 @@
 """Every replica recomputes the path hash and votes against blocks with a different one."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.ledger_harness import MARKET, NEVER, OPERATOR, SLOT, Bench
 from tests.support.path_cases import NEXT_S, ROUTES, SENT, state, world

@@ -1,7 +1,5 @@
 """Members set their seller preferences, and the operator assigns neighbourhood areas."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.ledger_harness import OPERATOR, UNIT, Bench, Signed
 

@@ -1,7 +1,5 @@
 """Only authorized senders can report, their versions coexist, and batches are atomic."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.ledger_harness import (

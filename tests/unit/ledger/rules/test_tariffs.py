@@ -1,7 +1,5 @@
 """Tariffs are set before a slot opens, must leave a price spread, and are then fixed."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.ledger_harness import (
     DAY,

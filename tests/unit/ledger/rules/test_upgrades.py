@@ -1,7 +1,5 @@
 """The operator can upgrade the rules, and a replica never runs rules that it does not support."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Composite scores on a ledger: what the meters do to them, and the delegates that they elect."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

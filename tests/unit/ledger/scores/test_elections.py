@@ -1,7 +1,5 @@
 """Members elect the validator set, which takes effect at the end of a billing day."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import msgspec

@@ -1,7 +1,5 @@
 """Consensus participation: when validators are credited, and that reports cannot be forged."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -52,7 +52,7 @@ class Consortium(Bench):
         self.join(*SELLERS, BUYER, mode=AccountMode.POSTPAID)
         self.open()
         if voting != "elected" and rules is None:
-            self.accept(*map(self.back, SELLERS, NAMES))
+            self.accept(*map(self.back, SELLERS, NAMES, strict=True))
 
     def back(self, member, validator):
         return self.write(member, Kind.BACK_VALIDATOR, BackValidator(), Backing(validator))

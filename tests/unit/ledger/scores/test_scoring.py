@@ -1,7 +1,5 @@
 """On-ledger scores: their updates, the markets that keep them, and derived voting weights."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.bilateral_harness import DealBench, deal, genesis_of_deals, terms_of

@@ -1,7 +1,5 @@
 """Voting weights: they change when a billing day is over, by the policy of the genesis file."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

@@ -1,7 +1,5 @@
 """The minimum quorum size under score-based weights, as tabulated in docs/reference/quorums.md."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

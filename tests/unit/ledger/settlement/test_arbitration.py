@@ -3,8 +3,6 @@
 An answer is a letter and a number. Answers agree if their letters do, and R is the correct letter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import pytest

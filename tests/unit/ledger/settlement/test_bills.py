@@ -1,7 +1,5 @@
 """Every figure of a bill is a sum over its lines, including corrections."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from hypothesis import given

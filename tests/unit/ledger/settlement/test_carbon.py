@@ -1,7 +1,5 @@
 """Contracted energy is counted once, for its consumer, and statements are sums of lines."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import msgspec

@@ -1,7 +1,5 @@
 """The composite score of [WANG24], against numbers by hand and its equations in fractions."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import pytest

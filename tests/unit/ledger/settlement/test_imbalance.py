@@ -4,8 +4,6 @@ One tariff throughout: import 0.30, export 0.08, network fee 0.02 per kWh. A uni
 nano, so 1 kWh at 0.30 is 300,000,000.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import permutations
 

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from gridpact.ledger.settlement.provider_reputation import Standings
 
 

@@ -1,7 +1,5 @@
 """Each score rule and its edge cases, tested with a few participants."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """Allocation and billing of shared energy, with hand-calculated values."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.core.model import BillLine, LineKind, Quality, Reading, Side, SlotTariff

@@ -6,8 +6,6 @@ sum`, and beside each line stands the arithmetic. Ranks follow the ids, rows sta
 book is cleared by the compiled and by the plain version.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Contracts from signature to settlement, on a real chain."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.bilateral_harness import GRIDCO, PAPER, DealBench, deal, fault, terms_of

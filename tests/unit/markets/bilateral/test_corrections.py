@@ -3,8 +3,6 @@
 Sol has sold Bea 10 kWh at .55; S .40, B .75, G .04. By its first reading it delivered 8.
 """
 
-from __future__ import annotations
-
 from tests.support.bilateral_harness import DealBench, barrier, deal, register_device, terms_of
 from tests.support.ledger_harness import MARKET, SLOT
 

@@ -1,7 +1,5 @@
 """Unit limits and registered devices bound their owner's contracts; see [XIONG23], (4) and (5)."""
 
-from __future__ import annotations
-
 from random import Random
 
 import msgspec

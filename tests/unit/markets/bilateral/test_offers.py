@@ -1,7 +1,5 @@
 """Published offers are public until their gate closes, and independent of contracts."""
 
-from __future__ import annotations
-
 from tests.support.bilateral_harness import DealBench, barrier, contract_offer, deal, terms_of
 from tests.support.ledger_harness import LENGTH_S, MARKET, OPERATOR, SLOT, Signed
 

@@ -1,7 +1,5 @@
 """A pair's volume is capped for scores, but always paid in full."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.bilateral_harness import DealBench, barrier, deal, terms_of

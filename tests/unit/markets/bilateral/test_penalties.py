@@ -1,7 +1,5 @@
 """Hand-computed damages, fines and fine shares; see [XIONG23], (32)-(34)."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import msgspec

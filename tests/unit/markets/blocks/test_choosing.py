@@ -1,7 +1,5 @@
 """Branch and bound against exhaustive search, on small random days."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

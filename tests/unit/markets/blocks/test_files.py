@@ -1,7 +1,5 @@
 """`market clear blocks` on files: a day by hand, and everything that can be wrong with a file."""
 
-from __future__ import annotations
-
 import csv
 import json
 from pathlib import Path

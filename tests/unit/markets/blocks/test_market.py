@@ -3,8 +3,6 @@
 Import 0.30, export 0.08, network fee 0.02 per kWh, so prices lie between 0.08 and 0.28.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -3,8 +3,6 @@
 The figures are those of `bargain_harness`, worked out by hand there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import permutations
 

@@ -4,8 +4,6 @@ The figures are those of `bargain_harness`, worked out by hand there; `C` is the
 0.36 for a kWh that the sun does not deliver.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.bargain_harness import (

@@ -1,7 +1,5 @@
 """Certified clearing against windows solved with paper and pencil: all digits."""
 
-from __future__ import annotations
-
 import msgspec
 import numpy as np
 from tests.support.microgrid_cases import NO_STORAGE, NO_TURBINE, one_hour, two_hours

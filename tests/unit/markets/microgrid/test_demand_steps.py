@@ -1,7 +1,5 @@
 """Stepped green demand: service order, buyers' gains, and equivalence of a single step."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from tests.unit.markets.microgrid.solver.windows import changed, standin

@@ -1,7 +1,5 @@
 """Goal: microgrids that bargain deliver certificates with their green power."""
 
-from __future__ import annotations
-
 import msgspec
 from tests.support.bargain_harness import DEPOSIT, RULES, bids_of, certified, genesis_of
 from tests.support.certificate_harness import ISSUER, ROOF, CertificateBench

@@ -1,7 +1,5 @@
 """Byte layout of packed columns, and rejection of every non-canonical encoding."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -3,8 +3,6 @@
 Method: two slots of two microgrids, written by hand; pages are parsed as a browser reads them.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Repair of rough plans by hand: storages, trades that do not match or could be better."""
 
-from __future__ import annotations
-
 import msgspec
 from tests.support.microgrid_cases import NO_STORAGE, NO_TURBINE, one_hour, plan_of
 

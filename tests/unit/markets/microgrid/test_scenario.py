@@ -1,7 +1,5 @@
 """Microgrids in scenario files: their keys, and two days on a network with carbon."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Agreements here need not come from a clearing: whatever was agreed, both sides balance.
 """
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -4,8 +4,6 @@ The sun has 2,000 Wh to sell. Ann would lose 0.20 per kWh of her first 1,000 gre
 the rest; Bob loses 0.06 for each of his 1,500. Prices are those of `bargain_harness`.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.bargain_harness import (

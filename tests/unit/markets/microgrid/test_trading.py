@@ -1,7 +1,5 @@
 """Days of microgrids on the embedded engine, seen from inside."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Method: for each check, a certificate that is right but for what the check looks
 it; a twin of the source without that one check accepts it.
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Validation of a window, and the bounds that each bid implies."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Windows of microgrids from JSON: units, rounding, and every problem at once."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The ledger draws the lots of `muda` by member and slot, and settles the resulting trades."""
 
-from __future__ import annotations
-
 import msgspec
 import numpy as np
 from tests.support.ledger_harness import SLOT, UNIT, Bench, genesis_with

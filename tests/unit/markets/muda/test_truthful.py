@@ -4,8 +4,6 @@ Method: random small books. One member quotes the truth, then something else, wh
 as they are. The two-stage auction goes through the same and is the twin that must fail.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Method: members buy at one gate and sell at a later one; prices and meters are s
 that amounts can be worked out by hand. The tariff is 0.30, feed-in 0.08, network fee 0.02.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.ledger_harness import KWH, LENGTH_S, SLOT, TARIFF, UNIT, Bench, genesis_with

@@ -1,7 +1,5 @@
 """Every order-book market settles the trades of its own matching function on the ledger."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.ledger_harness import TARIFF, UNIT, Bench, genesis_with, settled_by

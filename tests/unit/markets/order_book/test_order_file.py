@@ -1,7 +1,5 @@
 """Parsing and rejection of order files, and the exact bytes of trade files."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import NamedTuple

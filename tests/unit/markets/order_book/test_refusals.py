@@ -4,8 +4,6 @@ The compiled version checks in one pass and looks for words only when that fails
 looks for words always. Both must refuse the same books with the same words.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

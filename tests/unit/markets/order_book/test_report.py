@@ -4,8 +4,6 @@ Method: one book of two bids and two offers. 1 kWh of the first pair trades, the
 second; the third would be at a loss.
 """
 
-from __future__ import annotations
-
 import dataclasses
 
 import msgspec

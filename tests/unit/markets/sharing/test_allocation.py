@@ -1,7 +1,5 @@
 """A community's participation factors and shares over time, and inconsistent rules."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.ledger.days.types import Participation, Share

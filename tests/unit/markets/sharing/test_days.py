@@ -1,7 +1,5 @@
 """A community that settles whole days, by hand: two homes take, a roof gives."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.community_cases import DAY, LATER, NEXT, PERIOD, REPORT, Community, marked

@@ -1,7 +1,5 @@
 """Reading, allocating, writing and comparing sharing files; every error names its line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Sharing keys on numbers worked out by hand."""
 
-from __future__ import annotations
-
 import pytest
 
 from gridpact.core.errors import InvariantError

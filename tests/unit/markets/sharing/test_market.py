@@ -3,8 +3,6 @@
 Import 0.30, export 0.08, network fee 0.02 per kWh, so shared energy costs 0.18; nobody pays in.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.ledger_harness import LENGTH_S, MARKET, PRICES, SLOT, TARIFF, Bench, genesis_with

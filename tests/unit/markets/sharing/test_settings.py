@@ -1,7 +1,5 @@
 """Keys of scenario files that communities have, and the rules they mean."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,11 +1,8 @@
 """A scripted CometBFT side of the ABCI conversation, and sample blocks for it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from pathlib import Path
-from typing import TypeVar
 
 from tests.support.ledger_harness import VALIDATORS, Bench, Signed
 
@@ -24,7 +21,6 @@ def keys_of(names: Iterable[str]) -> dict[str, bytes]:
 
 
 KEYS = keys_of(VALIDATORS)
-Response = TypeVar("Response", bound=Message)
 
 
 class Dialogue:
@@ -46,7 +42,9 @@ class Dialogue:
         self.adapter.close()
         return Dialogue(self.folder, self.bench, self.snapshots_every)
 
-    def ask(self, number: int, request: Message, kind: type[Response]) -> Response:
+    def ask[Response: Message](
+        self, number: int, request: Message, kind: type[Response]
+    ) -> Response:
         answer = asyncio.run(self.adapter.answer(number, request))
         assert isinstance(answer, kind)
         return answer

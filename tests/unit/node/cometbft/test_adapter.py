@@ -4,8 +4,6 @@ The tests act as CometBFT against an adapter on a real folder. An in-memory benc
 that the same transactions must produce.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The CometBFT engine port, with the tests standing in for CometBFT's RPC and blocks."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path

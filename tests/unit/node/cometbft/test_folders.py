@@ -1,7 +1,5 @@
 """Home folders of CometBFT validators: consistent peer entries and private keys."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

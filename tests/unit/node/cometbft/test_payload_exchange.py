@@ -1,7 +1,5 @@
 """Payload gossip between validators: pushes, requests and protocol violations."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Collection
 from pathlib import Path

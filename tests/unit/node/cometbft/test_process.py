@@ -3,8 +3,6 @@
 A script stands in for the executable. It reports its arguments and then exits or keeps running.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 import signal

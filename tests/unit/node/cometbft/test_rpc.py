@@ -1,7 +1,5 @@
 """The CometBFT RPC client: all HTTP response forms that Go uses, and invalid responses."""
 
-from __future__ import annotations
-
 import asyncio
 
 import msgspec

@@ -1,7 +1,5 @@
 """Validator updates, payload links and the peer filter follow the ledger's seats."""
 
-from __future__ import annotations
-
 import ssl
 from functools import cache
 

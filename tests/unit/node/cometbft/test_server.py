@@ -4,8 +4,6 @@ A client sends recorded frames over a real socket, split at every byte. The hand
 request, so that a wrongly reassembled frame is visible.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

@@ -1,7 +1,5 @@
 """State sync between two adapters gives the same state, or leaves the ledger empty."""
 
-from __future__ import annotations
-
 import threading
 from pathlib import Path
 

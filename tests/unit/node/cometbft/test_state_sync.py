@@ -1,7 +1,5 @@
 """A validator without a ledger chooses between replay and a snapshot by asking its peers."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 

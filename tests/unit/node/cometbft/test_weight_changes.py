@@ -1,7 +1,5 @@
 """Validator updates on CometBFT: returned once, with an empty block during the transition."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

@@ -3,8 +3,6 @@
 The updates between random validator sets are applied by a model of CometBFT's rules.
 """
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """CometBFT's end of ABCI: encoding requests and decoding responses."""
 
-from __future__ import annotations
-
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.protobuf.codec import Message, decode, encode, encode_bytes_field, fields_of
 

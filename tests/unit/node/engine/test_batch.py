@@ -1,7 +1,5 @@
 """The batch engine: where its blocks end, which signatures it checks, and what a failure leaves."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import closing

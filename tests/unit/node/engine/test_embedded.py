@@ -1,7 +1,5 @@
 """The embedded engine under load."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

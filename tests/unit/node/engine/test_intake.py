@@ -1,7 +1,5 @@
 """An engine's intake: admission, pending transactions and their outcomes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

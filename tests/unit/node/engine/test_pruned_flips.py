@@ -5,8 +5,6 @@ snapshot, and one did both. Each case flips one bit of one row in a copy. The re
 ledgers has equivalent tests in `tests/simulation`.
 """
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The signature worker exits with its parent and is replaced when it dies."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

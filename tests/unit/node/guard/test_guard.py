@@ -1,7 +1,5 @@
 """The guard's state machine, its gate and its files, without a network."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

@@ -1,7 +1,5 @@
 """The guard in a node: what it stores and reports, and to whom it speaks."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import Any, cast

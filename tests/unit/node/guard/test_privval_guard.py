@@ -1,7 +1,5 @@
 """The guard's reading of CometBFT's votes, and the signer's obedience to it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

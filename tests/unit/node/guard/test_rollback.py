@@ -1,7 +1,5 @@
 """Rollbacks among validators in this process, with real signers, files and links."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from pathlib import Path

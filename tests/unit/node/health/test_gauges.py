@@ -1,7 +1,5 @@
 """A validator's gauges, the alert rules that use them, and their entries in the runbook."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """A node's HTTP endpoints for metrics and health."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Key rotation by statements in a fixed validator set."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.ledger_harness import VALIDATORS, genesis_with

@@ -1,7 +1,5 @@
 """A validator's peers follow the seats of its ledger, and never go back to older ones."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

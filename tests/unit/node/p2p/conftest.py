@@ -1,7 +1,5 @@
 """Fixtures for all tests of peer connections."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

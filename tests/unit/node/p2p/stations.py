@@ -3,8 +3,6 @@
 The short limits here are safe only on the idle clock, so run tests with `run_on_idle_clock`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random

@@ -1,7 +1,5 @@
 """TLS keys and certificates: generation, file permissions and rejection of mismatches."""
 
-from __future__ import annotations
-
 import os
 import random
 import ssl

@@ -1,7 +1,5 @@
 """Connections between correct validators: frame order, back-pressure and reconnection."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from functools import partial

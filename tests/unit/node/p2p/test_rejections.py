@@ -4,8 +4,6 @@ Two correct validators, a and b, run beside a misbehaving third party. Each reje
 under its name, and a and b exchange frames afterwards.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Awaitable, Callable

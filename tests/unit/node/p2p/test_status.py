@@ -1,7 +1,5 @@
 """The exchange of clocks, heights and versions between validators."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from types import SimpleNamespace

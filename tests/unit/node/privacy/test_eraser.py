@@ -1,7 +1,5 @@
 """A validator erases a member from its folder, and lists the member only when that is complete."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from types import SimpleNamespace

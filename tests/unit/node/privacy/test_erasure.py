@@ -4,8 +4,6 @@ The bytes that must disappear are collected from a small ledger beforehand, and 
 folder is searched for them afterwards.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

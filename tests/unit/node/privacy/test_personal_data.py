@@ -1,7 +1,5 @@
 """Payloads that several members share are erased with any of them, and exported to none."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The protobuf wire format: round trips, and malformed input raising only `WireError`."""
 
-from __future__ import annotations
-
 import inspect
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Fixtures for the tests of the replica engine."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An engine whose replica, peer connections and block sync are scripted by the test."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

@@ -1,7 +1,5 @@
 """Hosts of real replicas with real logs, which record their actions in order."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

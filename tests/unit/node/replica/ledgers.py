@@ -1,7 +1,5 @@
 """Validators' ledgers on disk, their blocks, and the bench that signs their transactions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The engine port of a Raft validator: admission, leadership and rejection."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 

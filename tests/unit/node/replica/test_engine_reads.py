@@ -1,7 +1,5 @@
 """The engine port of a Raft validator: linearizable reads, catch-up and failure."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Home folders of Raft validators: their contents, and validation when they are read."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The host of a replica: its effects and their order."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

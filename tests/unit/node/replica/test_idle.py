@@ -1,7 +1,5 @@
 """An idle replica sends and records nothing, and still reacts at once to work."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 

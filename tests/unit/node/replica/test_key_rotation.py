@@ -1,7 +1,5 @@
 """Real validators in this process that rotate their signing keys."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

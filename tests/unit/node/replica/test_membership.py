@@ -1,7 +1,5 @@
 """Real PBFT validators in this process, whose founders are all replaced by newcomers."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The leader's mempool: admission, ordering and block size."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

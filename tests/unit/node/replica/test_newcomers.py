@@ -1,7 +1,5 @@
 """Joining validators: consistent home folders and rejection of duplicate identities."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A loaded leader fills its blocks, and no validator repeats work for a transaction."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.ledger_harness import Signed
 from tests.unit.node.replica.engine_rig import OTHER, THIRD, Rig, Run

@@ -1,7 +1,5 @@
 """The replicated ledger: which committed blocks are executed and which are skipped."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import sqlite3

@@ -1,7 +1,5 @@
 """Replicas compact their logs at the same blocks, wherever their logs begin."""
 
-from __future__ import annotations
-
 from gridpact.consensus.state_machine import Compact
 from gridpact.core.codec import encode
 from gridpact.node.replica import retained_blocks

@@ -1,7 +1,5 @@
 """The acknowledgements that a leader records at the end of settlement rounds."""
 
-from __future__ import annotations
-
 from gridpact.core.codec import encode
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.rules.keys import Participation, Rounds, participation_key, rounds_key

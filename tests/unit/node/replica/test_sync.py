@@ -1,7 +1,5 @@
 """Block sync and state sync between validators, with in-memory messages and real folders."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import threading

@@ -1,7 +1,5 @@
 """Catching up on a Byzantine engine, where the first peer that is asked forges its responses."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The network thread: forwarding between the two loops, and shutdown."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Calls between two event loops while one of them is busy."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

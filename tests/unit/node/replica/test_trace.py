@@ -1,7 +1,5 @@
 """Trace recording: one file per start, written before the effects, and never fatal."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from pathlib import Path

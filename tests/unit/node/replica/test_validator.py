@@ -1,7 +1,5 @@
 """Three validators in this process, with real signers, logs, connections, ledgers and RPC."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """The write-ahead log: torn writes are truncated, and other corruption is rejected."""
 
-from __future__ import annotations
-
 import random
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A node's RPC server and client on real sockets, with an embedded or a scripted engine."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

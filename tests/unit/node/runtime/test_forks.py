@@ -1,7 +1,5 @@
 """Forked workers: those of Gymnasium, which inherit Polars' pool, and those of a command."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Frames survive any split of the stream, and oversized ones are rejected early."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 

@@ -1,7 +1,5 @@
 """A worker pool stops its queued work when it is interrupted."""
 
-from __future__ import annotations
-
 from concurrent.futures import Future
 
 import pytest

@@ -1,7 +1,5 @@
 """A standalone signer: its folder, and the messages that a replica would ask it to sign."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

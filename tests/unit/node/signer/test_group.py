@@ -6,8 +6,6 @@ without a restore, fails the test. One host is then restored from an older copy;
 detected, and the host must rejoin without double-signing.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import deque
 from collections.abc import Callable

@@ -5,8 +5,6 @@ asserts that the sign state on disk is unchanged. Sign bytes are compared with t
 v0.38.25 produced for the same values.
 """
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Iterator

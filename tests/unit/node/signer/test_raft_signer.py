@@ -3,8 +3,6 @@
 Each rejection also asserts that the durable and the in-memory sign state are unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Re-encrypting a signer's key with another passphrase."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The signer process: its socket, shutdown, locking and key unlocking."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

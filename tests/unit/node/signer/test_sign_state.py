@@ -1,7 +1,5 @@
 """The sign state file holds either the old or the new position after any crash."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

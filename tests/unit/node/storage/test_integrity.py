@@ -1,7 +1,5 @@
 """A corrupt ledger is rejected at startup, with the location and the remedy."""
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from contextlib import closing

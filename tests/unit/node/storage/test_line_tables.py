@@ -1,7 +1,5 @@
 """Packed lines read, prove, audit and erase like single rows."""
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from contextlib import closing

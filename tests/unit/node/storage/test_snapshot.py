@@ -1,7 +1,5 @@
 """A ledger restored from a snapshot behaves like the original, and bad files are reported."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import resource

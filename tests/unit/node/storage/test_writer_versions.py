@@ -1,7 +1,5 @@
 """A ledger records the versions that wrote it, and one that is too new names its reader."""
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from collections.abc import Callable

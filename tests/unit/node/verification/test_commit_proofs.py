@@ -1,7 +1,5 @@
 """Commit proofs: the delegates' signatures prove a record, and nothing else does."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable
 from hashlib import sha256

@@ -4,8 +4,6 @@ A faulty proposer builds blocks with valid roots and parent hashes, so that only
 can detect the fault. A member is then erased and the ledger is audited.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Forecasts of real members: late readings, gaps, clock changes and the standard profile."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from random import Random
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """An agent reads each change of its member's readings from the ledger once."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from types import SimpleNamespace
 

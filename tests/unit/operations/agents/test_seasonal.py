@@ -1,7 +1,5 @@
 """The seasonal naive forecast repeats past values, and error metrics match their definitions."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, timedelta
 from itertools import chain

@@ -1,7 +1,5 @@
 """Hand-computed battery steps, covering every limit and every loss."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The folders of four validators, their ledger, and peers that listen like running validators."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import threading

@@ -1,7 +1,5 @@
 """`gridpact validator doctor` on folders and peers in which each problem really exists."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re
@@ -73,7 +71,7 @@ def net(original, tmp_path, monkeypatch):
 
 
 def matches(problems: list[str], *patterns: str) -> bool:
-    return len(problems) == len(patterns) and all(map(re.search, patterns, problems))
+    return len(problems) == len(patterns) and all(map(re.search, patterns, problems, strict=True))
 
 
 def read_files(folder):

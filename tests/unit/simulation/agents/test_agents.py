@@ -1,7 +1,5 @@
 """Agents forecast only from the past, and their quotes do not depend on other participants."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

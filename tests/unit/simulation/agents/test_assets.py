@@ -4,8 +4,6 @@ Each invalid home differs from the valid one in a single field, and its message 
 values.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, date, datetime
 from itertools import accumulate

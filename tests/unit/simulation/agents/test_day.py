@@ -3,8 +3,6 @@
 The tests use three homes of the built-in village with every device type; half of each order trades.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from zoneinfo import ZoneInfo

@@ -4,8 +4,6 @@ The synthetic members have loads that depend on hour and weekday, and PV that de
 weather.
 """
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from datetime import date, timedelta

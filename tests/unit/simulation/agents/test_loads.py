@@ -1,7 +1,5 @@
 """Load scheduling is optimal: every choice is compared with exhaustive search."""
 
-from __future__ import annotations
-
 from itertools import combinations, product
 
 from hypothesis import given

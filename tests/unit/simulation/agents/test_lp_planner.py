@@ -6,8 +6,6 @@ optimum can only be cheaper, and rounding may add no more than the value of the 
 moves.
 """
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from itertools import product

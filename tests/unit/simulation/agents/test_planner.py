@@ -3,8 +3,6 @@
 Slots are one hour long and numbers are round, so that every expected value is easy to check.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Random quotes cover the price band, and adaptive quotes learn only from their own results."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

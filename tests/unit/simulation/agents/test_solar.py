@@ -1,7 +1,5 @@
 """PV generation follows solar position and weather in UTC, and invalid weather is reported."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 

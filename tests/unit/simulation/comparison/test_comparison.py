@@ -1,7 +1,5 @@
 """The comparison shows every metric at every terminal width and emits no accidental markup."""
 
-from __future__ import annotations
-
 import io
 from dataclasses import replace
 from datetime import date

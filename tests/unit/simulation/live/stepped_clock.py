@@ -1,7 +1,5 @@
 """A market clock that tests advance manually, so that no test waits for real time."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from pathlib import Path

@@ -3,8 +3,6 @@
 The market root after the last day must equal that of the batch run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import subprocess

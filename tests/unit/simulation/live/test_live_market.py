@@ -1,7 +1,5 @@
 """A live market on a stepped clock: its views over time, and its equality with a batch run."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from datetime import date, datetime

@@ -1,7 +1,5 @@
 """Standing limits set by members, and homes with external metering devices."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from datetime import date

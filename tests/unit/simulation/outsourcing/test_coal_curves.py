@@ -1,7 +1,5 @@
 """Jobs whose providers evaluate masked coal curves, compared with local tracing."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A two-level trace equals a single-chain trace, and each child chain receives its share."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 

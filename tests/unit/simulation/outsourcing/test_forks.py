@@ -1,7 +1,5 @@
 """Anyone holding a conflicting commit of a child chain can report it against the substation."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

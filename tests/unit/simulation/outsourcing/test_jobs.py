@@ -1,7 +1,5 @@
 """Jobs from packages to rates, with real provider processes and an audited ledger."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from pathlib import Path

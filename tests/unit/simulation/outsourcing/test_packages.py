@@ -1,7 +1,5 @@
 """Substation packages partition the network, and only their recipient can read them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from random import Random
 

@@ -4,8 +4,6 @@ The bare run has no network, no homes, no corrections; the full one has all of i
 must never reach a page as they are.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from datetime import date
 from pathlib import Path

@@ -1,7 +1,5 @@
 """HTML parser for inspecting report pages in tests, built on the standard library."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, field
 from html.parser import HTMLParser

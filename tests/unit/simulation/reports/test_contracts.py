@@ -3,8 +3,6 @@
 Method: ann sells ben 800 Wh and gives 500; ben pays nothing for the rest and gets damages.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 

@@ -1,7 +1,5 @@
 """The table and charts of homes' devices, in a generated street without a grid."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`report.md` has the terminal's key figures and the top of each table, with names escaped."""
 
-from __future__ import annotations
-
 import dataclasses
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Labels of members: read from the scenario, shown in place of ids, which stay in the markup."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -4,8 +4,6 @@ Method: the full run of conftest.py, whose numbers are chosen, and variants of i
 changed; the bare run has none of these parts.
 """
 
-from __future__ import annotations
-
 import dataclasses
 
 import msgspec

@@ -1,7 +1,5 @@
 """Terminal summary: its numbers, and its layout on narrow and ASCII-only terminals."""
 
-from __future__ import annotations
-
 import dataclasses
 import io
 from pathlib import Path

@@ -4,8 +4,6 @@ Method: short runs around the days on which clocks change in Los Angeles (slots 
 Berlin (daily slots), with places and widths worked out by hand.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from datetime import datetime
 from zoneinfo import ZoneInfo

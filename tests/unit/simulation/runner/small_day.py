@@ -1,7 +1,5 @@
 """Four homes on a three-bus feeder: a small scenario whose day runs in about a second."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Allowance cycles over two simulated days: run results, ledger state and offline proofs."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """A day in the block market, where deferrable loads run on neighbours' energy."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from pathlib import Path

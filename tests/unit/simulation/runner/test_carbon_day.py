@@ -1,7 +1,5 @@
 """Carbon of a full day on a small feeder: tracing, allotment, audit, retracing and proofs."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

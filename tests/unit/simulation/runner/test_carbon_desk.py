@@ -1,7 +1,5 @@
 """The grid operator's preparation of carbon allotments: energies, storage and slot grouping."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A day with certificates in every market: each certificate names the trade on both bills."""
 
-from __future__ import annotations
-
 import csv
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Members sell spare certificates to members that need them, and leave no open orders."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

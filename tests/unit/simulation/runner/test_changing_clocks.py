@@ -1,7 +1,5 @@
 """Daylight saving days of 23 and 25 hours produce one bill per member and pass the audit."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 

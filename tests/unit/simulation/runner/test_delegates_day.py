@@ -1,7 +1,5 @@
 """Runs that elect delegates: their result, report, audit, export and erasure."""
 
-from __future__ import annotations
-
 import dataclasses
 import shutil
 from itertools import groupby

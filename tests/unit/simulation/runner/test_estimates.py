@@ -1,7 +1,5 @@
 """Billed energy that depends on estimates: a member's own, and their effect on other members."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from pathlib import Path

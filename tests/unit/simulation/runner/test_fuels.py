@@ -1,7 +1,5 @@
 """A plant with a fuel in a scenario: its carbon counts once, and it earns no certificates."""
 
-from __future__ import annotations
-
 import csv
 import tomllib
 from dataclasses import replace

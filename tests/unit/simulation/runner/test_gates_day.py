@@ -1,7 +1,5 @@
 """Days whose slots have several gates, from orders to the report."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A new market needs only a class for its members and a registry entry."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The `memory` engine gives the same results as a ledger, and reports that it has no proofs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from pathlib import Path

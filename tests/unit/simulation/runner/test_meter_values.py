@@ -1,7 +1,5 @@
 """Random draws and meter readings on arrays, against their definitions in Python integers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 from types import SimpleNamespace

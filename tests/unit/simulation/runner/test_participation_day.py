@@ -3,8 +3,6 @@
 All sockets share one engine, and the test sets the acknowledgements that each validator reports.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Alternating power flow and routing: the result must satisfy the limits of both."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

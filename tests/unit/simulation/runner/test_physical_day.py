@@ -1,7 +1,5 @@
 """End-to-end tests of a physical day on a small feeder; each is a complete, audited run."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

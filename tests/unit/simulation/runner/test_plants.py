@@ -1,7 +1,5 @@
 """Certificates describe a member's plant only by its declared or metered properties."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Mapping
 from datetime import datetime

@@ -1,7 +1,5 @@
 """A preference for local energy raises the local share and leaves the total unchanged."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A day on which homes request energy and neighbours offer it, from profiles to the report."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

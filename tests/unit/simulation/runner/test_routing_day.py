@@ -1,7 +1,5 @@
 """Days with routing: unchanged bills, a path for every Wh, and curtailment at full branches."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from pathlib import Path

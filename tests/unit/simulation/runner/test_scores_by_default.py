@@ -1,7 +1,5 @@
 """Credit ranking of sellers after several days, under the default scoring rules of scenarios."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

@@ -1,7 +1,5 @@
 """A community's day from profiles to bills, without forecast, history or orders."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Scenarios that together use every key, and a recorder of the keys that the loader reads."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

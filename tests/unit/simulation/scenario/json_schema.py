@@ -1,7 +1,5 @@
 """A minimal validator for the subset of JSON Schema that the scenario schema uses."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from datetime import date

@@ -1,7 +1,5 @@
 """A tiny scenario, one change of it for each setting, and the observable results of a run."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The [allowances] table of a scenario: its parsed values and its error messages."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The [carbon] table gives intensities for all traded slots, and its problems are reported."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Exported certificate files have the columns that granular certificate registries expect."""
 
-from __future__ import annotations
-
 import csv
 import io
 

@@ -1,7 +1,5 @@
 """Files from other registries are read in the forms that users save, and errors are reported."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """Members of the built-in grid have their feeder as area, once somebody prefers near energy."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from gridpact.simulation.scenario import simbench

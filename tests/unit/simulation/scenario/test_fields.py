@@ -1,7 +1,5 @@
 """Overrides by field path change the selected fields and nothing else."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 import pytest

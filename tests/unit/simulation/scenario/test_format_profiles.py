@@ -1,7 +1,5 @@
 """A scenario reads its meter files by format profiles, and names their series METER/ROLE."""
 
-from __future__ import annotations
-
 import pytest
 from tests.unit.energy.metering.meter_files import HOUR, Village, instants, stamp
 

@@ -1,7 +1,5 @@
 """The [population] table: exact shares, paired draws, buses, and rejected input."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from datetime import date

@@ -4,8 +4,6 @@ Method: two members, one with generation; each test writes tables for them and r
 the refusal.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

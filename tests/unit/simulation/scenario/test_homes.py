@@ -3,8 +3,6 @@
 Method: a scenario of the village in December and on the two days on which clocks change.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 

@@ -3,8 +3,6 @@
 Each test breaks one valid file in one or more places and checks the errors.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from datetime import date

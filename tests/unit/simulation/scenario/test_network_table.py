@@ -1,7 +1,5 @@
 """A scenario can name a network in any format, and members at unsupplied buses are rejected."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Parquet files give the same profiles as text files, with row numbers in error messages."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal

@@ -3,8 +3,6 @@
 The tests change single keys against one valid file per format.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

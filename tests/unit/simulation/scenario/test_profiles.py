@@ -3,8 +3,6 @@
 The tests use small CSV files beside a scenario, and the bundled grid.
 """
 
-from __future__ import annotations
-
 import csv
 import hashlib
 import io

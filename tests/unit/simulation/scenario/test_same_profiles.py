@@ -3,8 +3,6 @@
 The array digests were recorded with version 0.1.0; changing one needs a reason.
 """
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

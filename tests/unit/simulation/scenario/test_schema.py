@@ -4,8 +4,6 @@ The loader's key lookups are recorded while it reads scenarios that use every ke
 compared with the schema, and the schema may have no key that is never looked up.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

@@ -1,7 +1,5 @@
 """A setting either changes a run or gives a warning, and headlines leave out no money silently."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import date

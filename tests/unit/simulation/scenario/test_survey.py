@@ -3,8 +3,6 @@
 Each test writes the smallest file for one mistake, and compares the members' energy with it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Every slot gets the prices that a customer would expect from the local clock and calendar."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 

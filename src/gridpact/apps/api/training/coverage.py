@@ -1,7 +1,5 @@
 """The scenarios and days that an environment can run exactly."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, SupportsIndex

@@ -1,7 +1,5 @@
 """The additional observations, actions and costs of members that steer cars, loads and heating."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np

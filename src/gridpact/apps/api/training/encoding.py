@@ -1,7 +1,5 @@
 """Observations and actions as arrays of floats, and their conversion to and from integers."""
 
-from __future__ import annotations
-
 from itertools import repeat
 from math import nan
 from operator import attrgetter
@@ -95,7 +93,7 @@ class Views(NamedTuple):
         """Return each learner's own view."""
         observations, defaults, lowest, band, order_max_wh, battery_max_wh = self
         ranges = repeat(lowest), repeat(band), order_max_wh.tolist(), battery_max_wh.tolist()
-        return list(map(MemberView, observations, defaults, *ranges))
+        return list(map(MemberView, observations, defaults, *ranges, strict=False))
 
 
 class Observer:
@@ -186,7 +184,9 @@ def decode_actions(
             scaled = lowest + (price + 1) / 2 * band, quantity * order_max_wh
             whole = np.rint([*scaled, battery * battery_max_wh]).astype(np.int64)
             return Decisions(rows, whole[0], whole[1], whole[2])
-    return Decisions.stack(rows, list(map(decode_action, members, listed, views.split())))
+    return Decisions.stack(
+        rows, list(map(decode_action, members, listed, views.split(), strict=True))
+    )
 
 
 def _is_vector(action: object) -> bool:

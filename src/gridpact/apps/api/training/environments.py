@@ -1,7 +1,5 @@
 """The PettingZoo environment of a market, and the Gymnasium environment of one member."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """One episode in integers: the slot loop of a study, steered by learners' decisions."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

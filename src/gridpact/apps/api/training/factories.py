@@ -1,6 +1,7 @@
 """`gridpact.parallel_env` and `gridpact.member_env`, which load the extra `learning` on use."""
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since Gymnasium and PettingZoo are in an extra.
+from __future__ import annotations  # noqa: TID251
 
 import warnings
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ A reward is the bill by the actual readings. A late reading only changes a balan
 its day, so it matters only if an account then cannot cover an order.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

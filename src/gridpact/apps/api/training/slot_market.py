@@ -1,7 +1,5 @@
 """Clearing and settlement of single slots by the ledger's rules, without transactions or blocks."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Learners' decisions, and how they replace the default strategy in an episode and on a ledger."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np

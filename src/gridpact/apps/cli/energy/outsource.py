@@ -1,7 +1,5 @@
 """`market outsource`: delegate carbon tracing to untrusted providers, arbitrated on a ledger."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """`route`: compute the network paths of traded energy."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 

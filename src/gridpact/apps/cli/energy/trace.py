@@ -1,7 +1,5 @@
 """`trace`: trace carbon from sources to loads through solved power flows."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, cast

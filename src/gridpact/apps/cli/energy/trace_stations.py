@@ -1,7 +1,5 @@
 """`trace --stations`: a grid operator's stations, from its few meters to files and a page."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import typer

@@ -1,7 +1,5 @@
 """`bench`: run benchmarks and report each beside a naive baseline from the same run."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """`lab chaos`: a network of validators under faults."""
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """`lab fuzz` and `lab crash-test`: fuzz and crash-test the ledger and the replicas."""
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """`lab rehearse`: trading and billing on real validators, under faults or on a weak feeder."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """`replay`: replay recorded validator traces in the simulator."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated

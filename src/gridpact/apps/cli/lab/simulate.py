@@ -1,7 +1,5 @@
 """`lab consensus`: the consensus fuzzer."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from dataclasses import asdict, replace

@@ -1,7 +1,5 @@
 """`study`: test the claims of the source papers."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any

@@ -1,7 +1,5 @@
 """`clear bilateral` and `offers`: settle contracts from files, and list a ledger's open offers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 

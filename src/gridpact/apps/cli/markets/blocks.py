@@ -1,7 +1,5 @@
 """`market clear blocks`: clear the slots of a day jointly, with all-or-nothing block orders."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 

@@ -1,7 +1,5 @@
 """`clear`: one clearing on the user's own file."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`clear sharing`: allocate metered energy by a key and compare with the DSO's allocation."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any

@@ -1,7 +1,5 @@
 """`community answer`: the answer to one of the questions that `status` lists."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, Annotated, Any
 

@@ -1,7 +1,5 @@
 """The options of the `community` commands, and their access to a folder and its key."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

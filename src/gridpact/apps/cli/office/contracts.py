@@ -1,7 +1,5 @@
 """`community contract`: the offers and contracts of an organiser's market."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """`community correct`, `row` and `lock`: changes to invoiced periods."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from typing import Annotated

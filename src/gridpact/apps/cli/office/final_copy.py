@@ -1,7 +1,5 @@
 """The copy to a community's target, with which every command that changes the community ends."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
@@ -26,7 +24,7 @@ def copy_afterwards(folder: Path, reported: Sequence[Finding] = ()) -> Iterator[
     failure_stamp, is_interrupted = _stamp_failure(folder), False
     try:
         yield
-    except (KeyboardInterrupt, typer.Abort):
+    except KeyboardInterrupt, typer.Abort:
         is_interrupted = True
         raise
     finally:

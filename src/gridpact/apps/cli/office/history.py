@@ -1,7 +1,5 @@
 """`community history`: the changes and their authors."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import typer

@@ -1,7 +1,5 @@
 """`community init` and `community candidate`: found a community, alone or with other validators."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`--json` for the commands that also print messages while they work."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import redirect_stdout
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The terminal's side of an action: its lock, progress bar, findings and confirmation."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys
@@ -20,7 +18,7 @@ from gridpact.core.errors import InputError, Problem
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from gridpact.community.actions.types import Action, ActionOutcome, Plan, Preview, Result
+    from gridpact.community.actions.types import Action, ActionOutcome, Plan
     from gridpact.community.findings import Finding
 
 MAIL_PASSWORD = "GRIDPACT_MAIL_PASSWORD"  # noqa: S105 (the name of a variable)
@@ -84,7 +82,7 @@ class Runner:
                 retry = shlex.join(["gridpact", "ledger", "anchor", str(self.office.folder)])
                 typer.echo(f"! not anchored: {status.contact.error}; `{retry}` retries", err=True)
 
-    def plan(self, action: Action[Preview, Result]) -> Plan[Preview]:
+    def plan[Preview, Result](self, action: Action[Preview, Result]) -> Plan[Preview]:
         """Plan an action."""
         from gridpact.community.actions.execution import make_plan
 
@@ -100,14 +98,16 @@ class Runner:
             if not self._quiet:
                 typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
 
-    def check_strict(self, plan: Plan[Preview]) -> None:
+    def check_strict[Preview](self, plan: Plan[Preview]) -> None:
         """Raise InputError if the command has `--strict` and the plan has a warning."""
         from gridpact.community.actions.execution import require_no_warnings
 
         if self._strict:
             require_no_warnings(plan, self.session, "--strict")
 
-    def apply(self, action: Action[Preview, Result], plan: Plan[Preview]) -> ActionOutcome[Result]:
+    def apply[Preview, Result](
+        self, action: Action[Preview, Result], plan: Plan[Preview]
+    ) -> ActionOutcome[Result]:
         """Apply a plan, once its questions are accepted."""
         from gridpact.community.actions import execution, requests
         from gridpact.community.views.backups.office_copy import UNCONFIRMED
@@ -144,7 +144,7 @@ class Runner:
         words[end:end] = (word for code in codes for word in ("--accept", code))
         return f"{self._command.command_path} {shlex.join(words)}"
 
-    def _hold_back(
+    def _hold_back[Preview, Result](
         self, action: Action[Preview, Result], outcome: ActionOutcome[Result]
     ) -> ActionOutcome[Result]:
         """Keep a command from printing files that the copy lacks, unless a person agrees."""
@@ -174,7 +174,7 @@ class Runner:
         released = action.check_released_files(self.office, outcome.result)
         return replace(outcome, findings=others + [item for item in released if item not in others])
 
-    def run(self, action: Action[Preview, Result]) -> ActionOutcome[Result]:
+    def run[Preview, Result](self, action: Action[Preview, Result]) -> ActionOutcome[Result]:
         """Plan and apply an action, and print its findings."""
         plan = self.plan(action)
         self.report(plan.findings)

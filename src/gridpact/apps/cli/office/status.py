@@ -1,7 +1,5 @@
 """`community status`: the work that waits for the office."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import typer

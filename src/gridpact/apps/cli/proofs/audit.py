@@ -1,7 +1,5 @@
 """`audit` and `ledger prove`: check a ledger and write proofs without trusting its operator."""
 
-from __future__ import annotations
-
 import getpass
 import re
 import sys

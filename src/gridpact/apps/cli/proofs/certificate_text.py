@@ -1,7 +1,5 @@
 """The output of `verify` for a member's monthly statement of certificates."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import typer

@@ -1,7 +1,5 @@
 """`checker`: the page on which members check their bills."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """The verification of a contract's PDF, and its result for the terminal."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING
 

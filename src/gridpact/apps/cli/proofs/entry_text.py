@@ -1,7 +1,5 @@
 """The verification of a proved entry or transaction, and its result for the terminal."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import typer

@@ -1,7 +1,5 @@
 """Text forms of proved values, with every digit that the ledger holds."""
 
-from __future__ import annotations
-
 
 def time_text(time_s: int) -> str:
     """Write a time with its offset in the zone of this computer: a proof names no zone."""

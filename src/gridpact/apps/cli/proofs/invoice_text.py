@@ -1,7 +1,5 @@
 """The verification of an invoice's or credit note's PDF, and its result for the terminal."""
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """A parent chain as `verify` and `audit` name it: a server's address, or a validator's ledger."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The values of a document that a partner confirms, and its reasons for confirming none."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """`export`, `forget`, `snapshot`, `from-snapshot`: personal data and snapshots of a ledger."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -135,7 +133,7 @@ def _reject_backup(path: Path) -> Path:
     try:
         with ZipFile(path) as archive:  # as downloaded from the web app
             is_backup = any(Path(name).name == settings for name in archive.namelist())
-    except (BadZipFile, OSError):
+    except BadZipFile, OSError:
         is_backup = any(path.glob(settings)) or any(path.glob(f"*/{settings}"))
     if is_backup:
         text = (

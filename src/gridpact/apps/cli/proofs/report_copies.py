@@ -1,7 +1,5 @@
 """Copies of personal data that a run wrote beside its ledger."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 
@@ -49,7 +47,7 @@ def find_copies(folder: Path, participant: str) -> tuple[list[Path], list[Path]]
 def _is_export(path: Path, participant: str) -> bool:
     try:
         content = json.loads(path.read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     is_export = isinstance(content, dict) and "account" in content
     return is_export and content.get("participant") == participant

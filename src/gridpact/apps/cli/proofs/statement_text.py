@@ -1,7 +1,5 @@
 """Print proved values as text; bills use the same wording as the member's page."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Format a statement of use as text, with the certificates that cover each slot."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """`verify`: check a proof offline, without its ledger."""
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`allowances`: show carbon cycle results, overall or for one member, and write proofs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 

@@ -1,7 +1,5 @@
 """Matching scores by the hour, as `ledger certificates show --hours` prints them."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, tzinfo
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """`certificates`: show totals and matching scores, and exchange files with other registries."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Sequence
 from datetime import UTC

@@ -1,7 +1,5 @@
 """`compare`: markets on the same day, consensus protocols on the same network."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from textwrap import fill
 from typing import Annotated

@@ -1,7 +1,5 @@
 """Drafts of format profiles, which `init` leaves in its folder when it cannot read a table."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -1,7 +1,5 @@
 """`init`: create a folder with a runnable starter scenario."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """`run` and `validate`: simulate a scenario, or list its problems."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 import time

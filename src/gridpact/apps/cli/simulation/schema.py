@@ -1,7 +1,5 @@
 """`schema`: print the JSON schema of scenario files for editors."""
 
-from __future__ import annotations
-
 from importlib import resources
 
 import typer

@@ -1,7 +1,5 @@
 """`sweep`: run a scenario over a grid of parameter values."""
 
-from __future__ import annotations
-
 import warnings
 from collections import Counter
 from itertools import islice

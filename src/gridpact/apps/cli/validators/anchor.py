@@ -1,7 +1,5 @@
 """`anchor`, `ledger report-fork`: keep the hashes of a ledger's blocks on a parent chain."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """`approval`: list and decide the office's large bookings, readings and change notices."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 

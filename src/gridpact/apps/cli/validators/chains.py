@@ -1,7 +1,5 @@
 """`devnet --chains`: communities with a ledger each, and the parent chain that anchors them."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections import Counter
@@ -179,7 +177,7 @@ async def run_networks(
     stopped: list[str] = []
     try:
         await watching
-    except (KeyboardInterrupt, asyncio.CancelledError, TimeoutError):
+    except KeyboardInterrupt, asyncio.CancelledError, TimeoutError:
         pass
     except GridpactError:
         if not any(network.stopped for network in networks):

@@ -1,7 +1,5 @@
 """`validator devnet`: a network of validators on this machine, with a live table."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from importlib.util import find_spec

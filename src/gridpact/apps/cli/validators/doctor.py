@@ -1,7 +1,5 @@
 """`validator doctor`: diagnose the folder of a community or a validator."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import textwrap

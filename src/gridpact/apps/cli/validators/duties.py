@@ -1,7 +1,5 @@
 """Start-up of a node's duties and the office's agents, for `node`, `serve` and `advance`."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from collections.abc import Sequence

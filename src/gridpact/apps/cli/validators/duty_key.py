@@ -1,7 +1,5 @@
 """`duty-key`: replace the key with which a node votes on proposals and runs the market."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """`join` and `admit`: add a validator to a network whose genesis file has no seats."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

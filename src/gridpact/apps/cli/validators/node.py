@@ -1,7 +1,5 @@
 """`node`, `signer` and `load-test`: run a validator, manage its keys, and load-test a network."""
 
-from __future__ import annotations
-
 import asyncio
 import getpass
 import os

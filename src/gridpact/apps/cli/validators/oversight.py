@@ -1,7 +1,5 @@
 """The part of `approval` that shows and decides pending readings and notices."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from itertools import chain

@@ -1,7 +1,5 @@
 """`parent`: found a parent chain, ask it to admit a community, and list its communities."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 from typing import Annotated

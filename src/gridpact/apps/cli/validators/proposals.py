@@ -1,7 +1,5 @@
 """`proposal`: change terms, fees, roles, rules and validators by joint approval."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated

@@ -4,8 +4,6 @@ A new kind is a class with its settings as fields and the method `readings`, add
 Packages that only one kind needs are imported when it is used.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from gridpact.apps.meter.sources.file import File

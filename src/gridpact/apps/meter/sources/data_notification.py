@@ -1,7 +1,5 @@
 """Extract energy registers from a DLMS data notification, the payload of M-Bus and HDLC frames."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from gridpact.apps.meter.sources.decoder import (

@@ -1,7 +1,5 @@
 """Types and functions that the decoders of all serial protocols share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Decryption of DLMS general-glo-ciphering messages (AES-128-GCM, IEC 62056-5-3)."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

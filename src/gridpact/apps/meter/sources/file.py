@@ -1,7 +1,5 @@
 """Read from a log file to which another program appends one line per reading."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

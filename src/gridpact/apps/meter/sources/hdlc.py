@@ -1,7 +1,5 @@
 """The Nordic HAN port of Aidon, Kaifa and Kamstrup meters: DLMS in HDLC frames (IEC 62056-46)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator, Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """A meter that answers HTTP requests with JSON: HomeWizard, Shelly, Tasmota, others."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import AsyncIterator, Mapping

@@ -1,7 +1,5 @@
 """The customer interface of Austrian meters: encrypted DLMS messages in M-Bus long frames."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator, Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """A meter that publishes by MQTT: Tasmota, Shelly, DSMR-reader, ESPHome, Home Assistant, others."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping
 from typing import Annotated
 

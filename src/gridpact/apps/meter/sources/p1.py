@@ -1,7 +1,5 @@
 """The P1 port of a meter: DSMR text telegrams, with or without a checksum, plain or encrypted."""
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence

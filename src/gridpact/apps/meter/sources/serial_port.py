@@ -1,7 +1,5 @@
 """Read a serial port or a serial-to-network gateway, and explain data that cannot be decoded."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import AsyncIterator, Iterator, Mapping

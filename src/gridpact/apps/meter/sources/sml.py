@@ -1,10 +1,7 @@
 """The infrared port of German meters: Smart Message Language 1.04 in transport version 1."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator, Iterator, Mapping
-from typing import TypeAlias
 
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.factor import ScaledSource
@@ -23,7 +20,7 @@ from gridpact.apps.meter.sources.decoder import (
 )
 from gridpact.apps.meter.sources.serial_port import Baud, Parity, read_port
 
-Element: TypeAlias = "int | bytes | list[Element]"
+type Element = int | bytes | list[Element]
 _ESCAPE = b"\x1b" * 4
 _START = _ESCAPE + b"\x01" * 4
 _END = re.compile(_ESCAPE + rb"\x1a[\x00-\x03]..", re.DOTALL)
@@ -73,7 +70,7 @@ def _decode_file(file: bytes) -> Readings | DecodeError:
         while offset < len(content):
             message, offset = _parse_element(content, offset, depth=0)
             messages.append(message)
-    except (IndexError, ValueError):
+    except IndexError, ValueError:
         return DecodeError(_MALFORMED)
     return select_registers(_find_registers(messages))
 

@@ -1,7 +1,5 @@
 """The interface and error type shared by all reading sources."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping
 from typing import Protocol
 

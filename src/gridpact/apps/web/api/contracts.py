@@ -1,7 +1,5 @@
 """HTTP API with which a member who holds its own key reads and signs its supply contracts."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from litestar import post

@@ -1,7 +1,5 @@
 """HTTP API with which a member's meter reader serves the home, signed with the device's key."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from litestar import post

@@ -1,7 +1,5 @@
 """HTTP API for a member's home automation, with a token that is valid only here."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from typing import Any
 

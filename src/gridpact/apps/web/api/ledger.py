@@ -1,7 +1,5 @@
 """HTTP API for submitting signed transactions and reading public ledger state."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING, Annotated, NamedTuple
 

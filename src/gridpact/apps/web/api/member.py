@@ -1,7 +1,5 @@
 """HTTP API with which a member reads its own data, by signing a single-use challenge."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable
@@ -9,7 +7,6 @@ from contextlib import suppress
 from datetime import UTC, date, datetime
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from litestar import post
 from litestar.concurrency import sync_to_thread
@@ -49,7 +46,6 @@ from gridpact.operations.duty import Context
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import LedgerView, StoreView
 
-Result = TypeVar("Result")
 SIGNED_RESPONSES = RESPONSES | {
     403: describe_rejection("The challenge or the signature is not valid.")
 }
@@ -57,7 +53,7 @@ _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 _SLOT = re.compile(r"\d{10}")
 
 
-async def read_signed(
+async def read_signed[Result](
     request: WebRequest, path: str, data: SignedRequest, build: Callable[[StoreView, str], Result]
 ) -> Result:
     """Authenticate a request, and build its response from the same state."""

@@ -3,8 +3,6 @@
 The page is rendered here because the usual OpenAPI viewers load scripts from other hosts.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

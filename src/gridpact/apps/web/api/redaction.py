@@ -1,7 +1,5 @@
 """Redaction of public ledger entries, so that no figure describes fewer than five members."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import date, datetime
 from functools import cache

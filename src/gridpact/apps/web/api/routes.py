@@ -1,7 +1,5 @@
 """The routes of the HTTP API that a folder offers."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from gridpact.apps.web.api.contracts import contracts_api

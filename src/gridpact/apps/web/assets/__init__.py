@@ -1,7 +1,5 @@
 """Stylesheet, scripts and icons, served under URLs that contain a hash of their content."""
 
-from __future__ import annotations
-
 from functools import cache
 from importlib.resources import files
 

@@ -4,8 +4,6 @@ The server does not know how wide a chart will be. It therefore solves the place
 ranges of widths, and `charts.css` hides each label in the ranges in which it has no room.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import Literal, NamedTuple

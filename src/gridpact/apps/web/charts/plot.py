@@ -4,8 +4,6 @@ Horizontal positions are percentages and vertical ones are pixels, so the chart 
 text keeps its size. `labels.py` keeps the texts apart.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field

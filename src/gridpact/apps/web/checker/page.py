@@ -1,7 +1,5 @@
 """Build the checker as one HTML file whose content security policy allows only its own script."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

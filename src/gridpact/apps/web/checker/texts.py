@@ -3,8 +3,6 @@
 The scripts insert the values, so each parameter here is its own placeholder.
 """
 
-from __future__ import annotations
-
 from gridpact.core.text.translation import Message
 
 TEXTS = {

@@ -3,8 +3,6 @@
 Only hashes of tokens are stored, so a copy of the file gives no access to a session.
 """
 
-from __future__ import annotations
-
 import secrets
 import sqlite3
 from contextlib import contextmanager

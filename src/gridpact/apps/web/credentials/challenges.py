@@ -1,7 +1,5 @@
 """Single-use challenges for passkeys and signed requests, which expire after a few minutes."""
 
-from __future__ import annotations
-
 import secrets
 from collections import OrderedDict
 

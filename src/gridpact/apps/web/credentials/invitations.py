@@ -1,7 +1,5 @@
 """Invitations: resolve a name to a member without modifying any other account."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.credentials.accounts import Role

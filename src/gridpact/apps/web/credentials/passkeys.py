@@ -1,7 +1,5 @@
 """Passkeys in the accounts database, deleted with their account or on a password reset."""
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Passwords, which are hashed with argon2id, and the links that set them."""
 
-from __future__ import annotations
-
 import secrets
 from functools import cache
 

@@ -5,8 +5,6 @@ with wrong passwords, so attempts from a browser in which the member has signed 
 counted for that browser only.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from ipaddress import IPv6Address, ip_address
 

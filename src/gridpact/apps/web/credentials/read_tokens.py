@@ -1,7 +1,5 @@
 """The read-only tokens with which home automation reads a member's data."""
 
-from __future__ import annotations
-
 from gridpact.apps.web.credentials.accounts import (
     KNOWN_S,
     REVOKE_READ_TOKEN,

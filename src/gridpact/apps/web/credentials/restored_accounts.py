@@ -1,7 +1,5 @@
 """The end of the credentials that a restored backup would otherwise bring back."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.apps.web.credentials.accounts import FILE, Accounts

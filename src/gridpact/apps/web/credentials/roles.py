@@ -1,7 +1,5 @@
 """Names and explanations of the roles that the office can give."""
 
-from __future__ import annotations
-
 from gridpact.apps.web.credentials.accounts import Accounts, Role
 from gridpact.core.text.translation import Message
 

@@ -1,7 +1,5 @@
 """Which accounts need a second factor, and the token between the password and that factor."""
 
-from __future__ import annotations
-
 from gridpact.apps.web.credentials.accounts import Account, Accounts, Role, insert_token
 
 SECOND_STEP_S = 600

@@ -1,7 +1,5 @@
 """Authenticator apps and backup codes in the accounts database. Each code works once."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 import re

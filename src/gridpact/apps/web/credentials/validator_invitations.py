@@ -1,7 +1,5 @@
 """Invitations to a validator's site, for members of its ledger, its own staff and auditors."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.credentials.accounts import Role

@@ -1,7 +1,5 @@
 """Audits of a ledger in the background, one at a time, with the last result stored on disk."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The current plan of a member's battery: a market's, or one at a sharing community's prices."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from functools import partial
 from typing import TYPE_CHECKING

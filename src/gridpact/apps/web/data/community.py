@@ -1,7 +1,5 @@
 """A community's records, and the services with which pages change them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from gridpact.apps.web.data.device_store import Devices

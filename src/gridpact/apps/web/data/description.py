@@ -1,7 +1,5 @@
 """The public description of a market, which clients need for signing."""
 
-from __future__ import annotations
-
 import msgspec
 
 

@@ -4,8 +4,6 @@ Devices sign readings as they do in a live market, and validation is the same, s
 serves both. The readings are shown to the member and compared with the billed ones.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from threading import Lock
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -1,10 +1,8 @@
 """Client for the engine of a validator in another process, with request timeouts."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from litestar.concurrency import sync_to_thread
 from litestar.exceptions import ServiceUnavailableException
@@ -28,7 +26,6 @@ if TYPE_CHECKING:
 
 PATIENCE_S = 10.0
 """Request timeout in seconds, long enough for the network to elect a new leader."""
-Answer = TypeVar("Answer")
 
 
 class TimelyEngine:
@@ -110,7 +107,7 @@ class TimelyEngine:
         self._was_there = True
         asyncio.get_running_loop().call_soon(setattr, self, "_was_there", False)
 
-    async def _in_time(self, asking: Coroutine[Any, Any, Answer]) -> Answer:
+    async def _in_time[Answer](self, asking: Coroutine[Any, Any, Answer]) -> Answer:
         """Await a request, up to the timeout.
 
         Raises:

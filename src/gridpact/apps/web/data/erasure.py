@@ -1,7 +1,5 @@
 """Deletion of the web server's off-ledger data about erased members."""
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 from typing import TYPE_CHECKING

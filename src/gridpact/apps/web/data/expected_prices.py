@@ -1,7 +1,5 @@
 """The prices that a member can expect in a coming hour, from neighbours and from the grid."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import date, datetime
@@ -51,7 +49,9 @@ def average_contract_prices(snapshot: Snapshot, buyer: str, days: list[date]) ->
                 ]
             except InputError:
                 return {}
-            gross = map(add_vat, (contract.get_price(str(day)) for contract in current), rates)
+            gross = map(
+                add_vat, (contract.get_price(str(day)) for contract in current), rates, strict=True
+            )
             prices[day] = round(fmean(gross, [contract.terms.share_ppm for contract in current]))
     return prices
 

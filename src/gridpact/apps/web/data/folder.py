@@ -1,7 +1,5 @@
 """The folder that the web app serves, with its ledger and any node, office or simulation."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, tzinfo

@@ -4,8 +4,6 @@ It needs no device and no weather service. It reads only the public sums and the
 slots, so it reveals nothing that the member cannot see already.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, timedelta, tzinfo
 from functools import cache, partial

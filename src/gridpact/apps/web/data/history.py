@@ -1,7 +1,5 @@
 """The background thread that keeps the history of energy current while the server runs."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager, suppress
 from threading import Event, Thread

@@ -1,7 +1,5 @@
 """The server's writes to a community: one at a time, at once or in a queue of background jobs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A validator's folder as pages read it, while the validator runs in another process."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 

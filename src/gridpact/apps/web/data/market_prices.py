@@ -1,7 +1,5 @@
 """The price between members that a market is expected to have before a slot is cleared."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple

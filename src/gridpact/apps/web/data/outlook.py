@@ -1,7 +1,5 @@
 """Collect a member's schedule, grid limits, spare power and expected prices."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 from functools import partial

@@ -1,7 +1,5 @@
 """A member's cost and saving on all days of a period, whether they are invoiced or not."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Lifecycle of the live market behind the pages, which takes a few seconds to start."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager, suppress
 from datetime import datetime

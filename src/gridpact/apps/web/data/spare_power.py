@@ -1,7 +1,5 @@
 """A member's spare power in the next 24 hours, from the history that it may see."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from functools import partial

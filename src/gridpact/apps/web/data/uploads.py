@@ -1,7 +1,5 @@
 """Temporary storage of uploads that await confirmation. They are deleted on shutdown."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import weakref

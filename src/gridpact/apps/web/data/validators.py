@@ -1,7 +1,5 @@
 """The names of validators on pages, and the validators that signed a block."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import msgspec

@@ -1,7 +1,5 @@
 """The routes of "Try to break it", which only a demo with validators has."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from litestar import post

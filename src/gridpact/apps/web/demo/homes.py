@@ -1,7 +1,5 @@
 """The simulated homes that a guest can take over, in the demo village or in a scenario."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Routes that exist only where the members are simulated."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from secrets import token_hex
 from typing import Any

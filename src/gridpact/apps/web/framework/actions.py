@@ -1,7 +1,5 @@
 """Execution of the office's actions for a form: at once, or as a job with a progress page."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -13,15 +11,7 @@ from gridpact.apps.web.framework.rendering import redirect
 from gridpact.apps.web.framework.request_context import SESSION, SUBMISSION, WebRequest, get_context
 from gridpact.apps.web.framework.submissions import name_author
 from gridpact.community.actions import execution, requests
-from gridpact.community.actions.types import (
-    Action,
-    ActionOutcome,
-    Plan,
-    Preview,
-    Progress,
-    Result,
-    Session,
-)
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Progress, Session
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, join_messages
 
@@ -50,7 +40,7 @@ def open_session(
     )
 
 
-def perform(
+def perform[Preview, Result](
     request: WebRequest,
     action: Action[Preview, Result],
     seen: str = "",
@@ -73,7 +63,7 @@ def perform(
     return outcome
 
 
-def apply_fresh_plan(
+def apply_fresh_plan[Preview, Result](
     request: WebRequest, action: Action[Preview, Result], plan: Plan[Preview], snapshot: Snapshot
 ) -> ActionOutcome[Result]:
     """Apply a plan that was just made from a snapshot, or plan again if that is outdated."""
@@ -85,12 +75,12 @@ def apply_fresh_plan(
         return execution.apply_plan(action, plan, session, identify_request(request))
 
 
-def report(outcome: ActionOutcome[Result], path: str = "") -> JobResult:
+def report[Result](outcome: ActionOutcome[Result], path: str = "") -> JobResult:
     """Return the result of a job that shows an outcome's summary and findings."""
     return JobResult(outcome.summary, path=path, findings=outcome.findings)
 
 
-def start(
+def start[Preview, Result](
     request: WebRequest,
     action: Action[Preview, Result],
     back: str,

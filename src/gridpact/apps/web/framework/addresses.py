@@ -1,7 +1,5 @@
 """Distinguish local server addresses from those that other machines can reach."""
 
-from __future__ import annotations
-
 from urllib.parse import quote, unquote, urlsplit
 
 LOCAL = ("127.0.0.1", "localhost", "::1")

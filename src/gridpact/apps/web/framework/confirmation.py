@@ -1,20 +1,18 @@
 """The question that a form without a preview asks if its action has warnings."""
 
-from __future__ import annotations
-
 from litestar import Response
 
 from gridpact.apps.web.framework.forms import get_form
 from gridpact.apps.web.framework.rendering import render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.community.actions.execution import require_confirmed_digest
-from gridpact.community.actions.types import Action, Preview, Result, compute_digest
+from gridpact.community.actions.types import Action, compute_digest
 from gridpact.community.findings import Level
 
 _ACCEPTED = "accepted-warnings"
 
 
-def ask_about_warnings(
+def ask_about_warnings[Preview, Result](
     request: WebRequest, action: Action[Preview, Result], back: str, seen: str = ""
 ) -> Response[str] | None:
     """Return a page that sends the form again; None without warnings, or if they were accepted.

@@ -4,8 +4,6 @@ A draft is never executed. It only fills the form when its author opens the page
 browser and after signing in.
 """
 
-from __future__ import annotations
-
 import re
 from threading import Lock
 from typing import NamedTuple

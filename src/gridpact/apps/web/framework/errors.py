@@ -1,7 +1,5 @@
 """Error responses: pages for people, and JSON for the API."""
 
-from __future__ import annotations
-
 import re
 from traceback import format_exception
 from typing import Any

@@ -1,7 +1,5 @@
 """Entering submitted values into the form of a rendered page."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from urllib.parse import unquote, urlsplit

@@ -1,7 +1,5 @@
 """Forms that keep their input and collect one error per field."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field

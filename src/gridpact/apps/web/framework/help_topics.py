@@ -1,7 +1,5 @@
 """The topics of the help, their audiences, and the pages whose Help link leads to each."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The way to the sign-in page, on which a form keeps its text."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from typing import TYPE_CHECKING

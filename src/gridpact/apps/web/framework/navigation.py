@@ -1,7 +1,5 @@
 """Navigation links, which depend on the user's role and on the folder's contents."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.apps.web.credentials.accounts import Role

@@ -4,8 +4,6 @@ Only `reject_foreign` decides whether a request is served. The headers that the 
 be forged, so they choose nothing but the explanation.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Responses of pages: rendered templates, redirects with a confirmation, and downloads."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from litestar import MediaType, Response

@@ -1,7 +1,5 @@
 """Request context shared by pages and guards: site, user and language."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Configuration shared by all pages of a server: folder, accounts, clock and language."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 

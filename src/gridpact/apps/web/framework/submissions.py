@@ -4,8 +4,6 @@ Each rendered form gets a random id. A double click, a reload or the back button
 with the same values, and gets the first response again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from dataclasses import dataclass, field

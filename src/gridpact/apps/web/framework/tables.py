@@ -1,7 +1,5 @@
 """Labels in the cells of a table, with which a phone shows each row as a short list."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The Jinja2 environment of one language, with its translation and formatting functions."""
 
-from __future__ import annotations
-
 from datetime import date
 from functools import cache, partial
 from typing import Any

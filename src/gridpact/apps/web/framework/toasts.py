@@ -1,7 +1,5 @@
 """Confirmations that are shown once, on the page that follows a form."""
 
-from __future__ import annotations
-
 from secrets import token_urlsafe
 from threading import Lock
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Conversion of Markdown pages to HTML."""
 
-from __future__ import annotations
-
 from markdown_it import MarkdownIt
 from markupsafe import Markup
 

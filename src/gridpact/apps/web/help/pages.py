@@ -1,7 +1,5 @@
 """The help's pages. They say nothing about a community, so they need no sign-in."""
 
-from __future__ import annotations
-
 from functools import cache
 from importlib.resources import files
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The allowances that the demo's buyers needed for a final day, with their energy from fuels."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import NamedTuple

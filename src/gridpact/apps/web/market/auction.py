@@ -1,7 +1,5 @@
 """Orders and trades of a cleared slot. Nothing here reads a slot that is not cleared."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The headline and the clock at the top of the market page."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A microgrid clearing: the sites' costs alone and together, its solver and its signers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

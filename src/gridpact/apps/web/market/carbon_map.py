@@ -3,8 +3,6 @@
 A cable's intensity would reveal the homes beside it, so only a demo may show this map.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect
 from collections import defaultdict

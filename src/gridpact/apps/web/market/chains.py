@@ -1,7 +1,5 @@
 """The community's ledger as a child chain, and the parent chain on which it is anchored."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The charts of the market page."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime, time
 from itertools import groupby

@@ -1,7 +1,5 @@
 """The community's own part of the start page: prices, news, contact, totals and consent."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from typing import Any, NamedTuple, get_args
 

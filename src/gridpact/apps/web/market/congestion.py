@@ -1,7 +1,5 @@
 """The congestion that the grid operator expects, as far as visitors may see it."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The chart of supply and demand that shows both stages of [WANG24]'s auction."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.apps.web.charts.plot import Plot

@@ -1,7 +1,5 @@
 """The day that the market page shows, reduced to the sums that visitors may see."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta, timezone, tzinfo

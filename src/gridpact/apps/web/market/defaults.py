@@ -1,7 +1,5 @@
 """The fulfilment of a final day's bilateral contracts, and the members in default."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from datetime import date
 from typing import NamedTuple

@@ -1,11 +1,9 @@
 """Collects the data of the cards that depend on a community's market and ledger."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from datetime import date, timedelta
-from typing import TypeVar, cast
+from typing import cast
 
 from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.apps.web.demo.homes import suggest_homes
@@ -25,8 +23,6 @@ from gridpact.apps.web.market.suggestion import Suggestion, read_suggestion
 from gridpact.apps.web.market.volumes import Requests, Stages, list_requests, list_stages
 from gridpact.community.views.governance.elections import ElectionReport, read_election
 from gridpact.core.model import SlotState
-
-_Result = TypeVar("_Result")
 
 
 @dataclass(slots=True)
@@ -115,10 +111,12 @@ class DetailsReader:
         details.streets = self._recall("streets", final, lambda: self._read_streets(final, homes))
         return details
 
-    def _recall(self, name: str, version: Hashable, compute: Callable[[], _Result]) -> _Result:
+    def _recall[Result](
+        self, name: str, version: Hashable, compute: Callable[[], Result]
+    ) -> Result:
         if name not in self._results or self._results[name][0] != version:
             self._results[name] = version, compute()
-        return cast("_Result", self._results[name][1])
+        return cast("Result", self._results[name][1])
 
     def _trace_map(self, day: MarketDay, grid: GridSlot | None) -> CarbonMap | None:
         if grid is None or grid.slot is None:

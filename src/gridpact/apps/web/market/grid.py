@@ -1,7 +1,5 @@
 """A market's grid model with its members, and the power flow of one slot."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Trades alone change no flow. The difference comes from cars and batteries that r
 and only a simulated home knows what they would have done otherwise.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import timedelta
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The emission factors of the market page's day, and the intensity of the members' power."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """The load that members' planning batteries have moved, and in a demo also their cars."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The market page's texts, figures and cards in the reader's language."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime

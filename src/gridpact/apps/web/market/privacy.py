@@ -4,8 +4,6 @@ A visitor can add and subtract all numbers on a page. Each function therefore sp
 into disjoint groups that are large enough, so that every combination of them is large enough too.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping

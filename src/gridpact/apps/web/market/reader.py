@@ -1,7 +1,5 @@
 """Collects the market page's data from a folder, once for each phase of the market."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta, tzinfo

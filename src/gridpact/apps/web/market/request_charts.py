@@ -1,7 +1,5 @@
 """The charts of the suggested price and of the grid's peak."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks

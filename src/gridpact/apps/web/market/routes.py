@@ -1,7 +1,5 @@
 """The public market page and its list of trades."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """The carbon intensity of the power that each street drew on a final day."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date

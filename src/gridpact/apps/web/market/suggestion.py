@@ -1,7 +1,5 @@
 """The request market's suggested price, beside the hours in which the grid is dearest."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The single trades and the earlier days of a demo. A real community publishes neither."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date

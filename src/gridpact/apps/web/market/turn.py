@@ -1,7 +1,5 @@
 """The delegates of [WANG24], and the one whose turn it is to propose a block."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.apps.web.data.folder import MarketFolder

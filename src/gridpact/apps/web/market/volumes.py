@@ -1,7 +1,5 @@
 """The energy of each cleared slot by auction stage, and as it was requested and offered."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

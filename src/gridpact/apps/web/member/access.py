@@ -1,10 +1,7 @@
 """The signed-in member, who is the only member that the pages of this package read."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date, timedelta
-from typing import TypeVar, TypeVarTuple
 
 from litestar import Response
 from litestar.concurrency import sync_to_thread
@@ -18,8 +15,6 @@ from gridpact.community.member_types import Person
 from gridpact.core.model import Side
 
 MEMBERS_ONLY = [only(Role.MEMBER)]
-Arguments = TypeVarTuple("Arguments")
-Result = TypeVar("Result")
 
 
 class NoMemberError(Exception):
@@ -81,7 +76,7 @@ def explain_missing_member(request: WebRequest, _: NoMemberError) -> Response[st
     return render(request, "member/missing.html", status=404)
 
 
-async def call_market(
+async def call_market[*Arguments, Result](
     folder: MarketFolder, change: Callable[[*Arguments], Result], *arguments: *Arguments
 ) -> Result:
     """Call `change` in a worker thread, or in the event loop if a simulation runs there."""

@@ -1,7 +1,5 @@
 """Every user's account page: stored data and their export, password, passkeys and sessions."""
 
-from __future__ import annotations
-
 import json
 from asyncio import get_running_loop
 from datetime import datetime

@@ -1,7 +1,5 @@
 """The standing instructions of the signed-in member's agent, and whether pages can change them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The page with a member's carbon allowances, and its instructions to buy and sell them."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The form in which a member asks for spare power, and for a battery's plan without a market."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.apps.web.framework.actions import perform

@@ -1,7 +1,5 @@
 """The best times to use power and to sell it, with the chart of the next 24 hours' prices."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The page of a member's green certificates, with its instructions and its statement."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import date, time, timedelta
 from decimal import Decimal

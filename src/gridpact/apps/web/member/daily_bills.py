@@ -1,7 +1,5 @@
 """A member's daily bills and their proofs, in a market without an office that issues invoices."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import date
 from threading import Lock

@@ -1,7 +1,5 @@
 """The page on which members connect a meter reader, and compare it with the billed readings."""
 
-from __future__ import annotations
-
 from datetime import date
 from functools import lru_cache
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The figures of a member's energy page: the latest power, and a day, month or year."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from contextlib import AbstractContextManager, nullcontext
 from datetime import UTC, date, datetime, timedelta

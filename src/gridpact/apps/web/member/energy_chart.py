@@ -1,7 +1,5 @@
 """The chart of a member's energy: consumption upwards and feed-in downwards, by source."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime, time, timedelta

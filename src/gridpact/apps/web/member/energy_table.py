@@ -1,7 +1,5 @@
 """CSV download of a member's energy for one month."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 
 from litestar import Response, get

@@ -1,7 +1,5 @@
 """A member's grid limits, and the energy that was not shared because of them."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from functools import partial
 from typing import NamedTuple

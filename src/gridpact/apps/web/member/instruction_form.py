@@ -1,7 +1,5 @@
 """The form for a market's standing instructions, derived from their schema."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Labels, hints and units of the standing instructions, by key."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.core.text.translation import Message

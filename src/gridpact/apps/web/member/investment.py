@@ -1,7 +1,5 @@
 """The page that estimates a member's savings from solar panels or a battery."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 from urllib.parse import urlencode

@@ -1,7 +1,5 @@
 """A member's invoices and credit notes: the list, a page for each, and the PDF."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from dataclasses import replace
 from typing import Any, Literal, NamedTuple

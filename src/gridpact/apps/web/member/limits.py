@@ -1,7 +1,5 @@
 """A member's price limits and quotes, in a real market and in a simulated one."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from decimal import Decimal
 from typing import NamedTuple

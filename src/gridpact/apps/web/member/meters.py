@@ -1,7 +1,5 @@
 """The energy of each of a member's meters, and the form that names them."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

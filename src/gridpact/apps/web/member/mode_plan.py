@@ -1,7 +1,5 @@
 """The modes of a battery that plans for the market, as the page of the next hours shows them."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import NamedTuple
 

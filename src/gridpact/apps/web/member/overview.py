@@ -1,7 +1,5 @@
 """The member's start page."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The payment state of an invoice or credit note, worded for its member."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The day, month or year that a member's energy page shows."""
 
-from __future__ import annotations
-
 from calendar import monthrange
 from dataclasses import dataclass
 from datetime import date, timedelta

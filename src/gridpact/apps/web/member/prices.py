@@ -1,7 +1,5 @@
 """The conversion between a market's net prices and the prices that a member's pages show."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import UTC, date, datetime, timedelta
 from statistics import fmean

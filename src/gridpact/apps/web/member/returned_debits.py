@@ -3,8 +3,6 @@
 An amount is either collected again or asked for by transfer, but never both.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """Routes of a member's own pages, and of every user's account."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from litestar import Router

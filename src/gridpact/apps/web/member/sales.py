@@ -1,7 +1,5 @@
 """A seller's page: the invoices in its name, their payments, and its statements."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The page of a member's next hours: expected prices, the market's schedule and grid limits."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

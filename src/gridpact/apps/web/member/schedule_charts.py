@@ -1,7 +1,5 @@
 """Charts of a battery's plan and of scheduled loads and generators, on the axis of the prices."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The chart of a member's spare power, on the axis of the prices."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A member's own account statement and annual statement, as a page and as PDFs."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, NamedTuple
 

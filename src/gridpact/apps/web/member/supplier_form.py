@@ -1,7 +1,5 @@
 """The form for the prices of a member's supplier, which the member and the office both use."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 

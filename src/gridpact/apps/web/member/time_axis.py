@@ -1,7 +1,5 @@
 """The next 24 hours as the horizontal axis that the charts of prices and schedules share."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """The fields for the hours in which a supplier has another price."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from typing import TYPE_CHECKING

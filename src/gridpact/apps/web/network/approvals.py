@@ -1,7 +1,5 @@
 """The office's bookings, readings and notices in the web app, and this validator's answers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

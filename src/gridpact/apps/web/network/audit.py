@@ -1,7 +1,5 @@
 """Audit page, on which auditors compare check codes, and replay and download the ledger."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """Summaries of blocks and transactions, without any payload."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import datetime, tzinfo
 from typing import NamedTuple

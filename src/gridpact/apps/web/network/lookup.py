@@ -1,7 +1,5 @@
 """Pages of single blocks and transactions, and the search for them."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

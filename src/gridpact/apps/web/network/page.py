@@ -1,7 +1,5 @@
 """The public page of the ledger, which a community on one computer calls "Records"."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get

@@ -1,7 +1,5 @@
 """A parent chain's first page, and the API from which communities and members read anchors."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from litestar import Response, get

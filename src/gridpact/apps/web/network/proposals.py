@@ -1,7 +1,5 @@
 """Proposals in the web app: this validator makes them and votes on them."""
 
-from __future__ import annotations
-
 from datetime import datetime, time
 from pathlib import Path
 from tempfile import TemporaryDirectory

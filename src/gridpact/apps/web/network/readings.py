@@ -1,7 +1,5 @@
 """The progress of the latest days' readings, from their entry to the day's last step."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import Literal, NamedTuple
 

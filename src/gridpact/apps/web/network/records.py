@@ -1,7 +1,5 @@
 """Check codes, the last audit and overdue work, which several pages show."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The ledger's technical page, and the routes of its section."""
 
-from __future__ import annotations
-
 from datetime import datetime, tzinfo
 from typing import Any, NamedTuple
 

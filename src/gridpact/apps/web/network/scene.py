@@ -1,7 +1,5 @@
 """Geometry of the picture in which the validators stand around the gauge of their votes."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

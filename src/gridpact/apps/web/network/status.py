@@ -1,7 +1,5 @@
 """The ledger's state and its open problems, which the public and the technical page share."""
 
-from __future__ import annotations
-
 from typing import Any, Literal, NamedTuple
 
 from litestar.concurrency import sync_to_thread

@@ -1,7 +1,5 @@
 """The latest blocks that have something to tell, with their signers."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from itertools import groupby, islice
 from typing import TYPE_CHECKING, NamedTuple

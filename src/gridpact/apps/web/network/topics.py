@@ -1,7 +1,5 @@
 """The main topic of a block, reduced to what visitors may see, and its wording."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from datetime import date, datetime

@@ -1,7 +1,5 @@
 """The state of the validators, as the node beside this server sees it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property

@@ -1,7 +1,5 @@
 """The history's record of changes to who can open the office."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 from gridpact.apps.web.framework.request_context import RequestContext

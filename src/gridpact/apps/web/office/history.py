@@ -1,7 +1,5 @@
 """The history of changes, for the office and for auditors."""
 
-from __future__ import annotations
-
 from litestar import Response, get
 
 from gridpact.apps.web.credentials.accounts import Role

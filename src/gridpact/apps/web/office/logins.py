@@ -1,7 +1,5 @@
 """Pages on which the office gives and removes roles, and requires a second factor."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The network section's entries of the office's to-do list."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from gridpact.apps.web.data.folder import MarketFolder

@@ -1,7 +1,5 @@
 """The office's overview: a month's key figures, the to-do list, readings, members and money."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import Any
 

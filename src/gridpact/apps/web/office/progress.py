@@ -1,7 +1,5 @@
 """Page that shows a job's progress and then its result."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get

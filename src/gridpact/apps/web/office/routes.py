@@ -1,7 +1,5 @@
 """Router of the office's pages, with their access guard and error handling."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The link to a monthly run, which billing and payments share."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -1,20 +1,16 @@
 """Search and paging of a long table, which `office/table_page.html` lays out."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
 from gridpact.apps.web.framework.request_context import WebRequest
 
 PAGE_ROWS = 50
-Row = TypeVar("Row")
 
 
 @dataclass(frozen=True, slots=True)
-class TablePage(Generic[Row]):
+class TablePage[Row]:
     """The rows that match a search, and the part of them that is shown."""
 
     query: str
@@ -29,7 +25,7 @@ class TablePage(Generic[Row]):
         return self.matches[self.start : self.start + PAGE_ROWS]
 
 
-def select_page(
+def select_page[Row](
     request: WebRequest, rows: Sequence[Row], describe: Callable[[Row], str]
 ) -> TablePage[Row]:
     """Apply the request's parameters `q` and `page`; `describe` returns a row's searchable text."""

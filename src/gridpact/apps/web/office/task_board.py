@@ -1,7 +1,5 @@
 """The office's to-do list, collected from all sections."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from datetime import datetime
@@ -78,7 +76,7 @@ class TaskBoard:
             pending = self._pending
         try:
             sections = pending.result(COUNT_WAIT_S)
-        except (TimeoutError, GridpactError):  # The overview reports unreadable files.
+        except TimeoutError, GridpactError:  # The overview reports unreadable files.
             return {}
         # Going live is a suggestion, which no badge urges.
         return {path: len(tasks) for path, tasks in sections.items() if path != launch.PATH}

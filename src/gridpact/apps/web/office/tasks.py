@@ -1,7 +1,5 @@
 """An entry of the office's to-do list, which each section contributes to."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Literal, NamedTuple
 

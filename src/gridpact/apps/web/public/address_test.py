@@ -3,8 +3,6 @@
 It requests only the address that it was started with, and follows no redirect.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The public form with which a household applies for membership."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -3,8 +3,6 @@
 There is no service worker: browsers install the app without one, and so the device caches no page.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get

@@ -1,7 +1,5 @@
 """The public checker page, and the lookup with which a partner's server confirms a document."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """The legal notice and the privacy page."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get

@@ -1,7 +1,5 @@
 """A member's own details, with change requests and the choice of e-mails."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

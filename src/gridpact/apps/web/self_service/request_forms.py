@@ -1,7 +1,5 @@
 """The forms with which a member requests a change or gives notice."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

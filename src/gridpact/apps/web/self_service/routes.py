@@ -1,7 +1,5 @@
 """Routes of the members' self-service."""
 
-from __future__ import annotations
-
 from litestar import Router
 
 from gridpact.apps.web.framework.site import Part

@@ -1,7 +1,5 @@
 """The wizard's own application, which hands the server over to the community once that exists."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from typing import Any

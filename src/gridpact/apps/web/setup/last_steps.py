@@ -1,7 +1,5 @@
 """The wizard's pages on the real site: recovery code, copy, first members and first readings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, Router, get, post

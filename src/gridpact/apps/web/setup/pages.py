@@ -1,7 +1,5 @@
 """The wizard's pages up to the creation of the folder. Only the link's holder can open them."""
 
-from __future__ import annotations
-
 from datetime import date
 from hmac import compare_digest
 from typing import Any

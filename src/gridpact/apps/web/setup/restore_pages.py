@@ -1,7 +1,5 @@
 """The wizard's pages that restore a community. Only the link's holder can open them."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from dataclasses import replace
@@ -53,7 +51,7 @@ async def stage_archive(request: WebRequest) -> Response[Any]:
     """Begin to stage a backup's ZIP file. The router's guard runs before the body is read."""
     try:
         upload = (await request.form()).get(ARCHIVE)
-    except (RequestEntityTooLarge, OSError):
+    except RequestEntityTooLarge, OSError:
         text = Message(
             "The file exceeds 2 GiB or the server's temporary space. Copy it to the server, and "
             "use `gridpact community restore`."

@@ -1,7 +1,5 @@
 """The wizard's restore, which stages and installs records in threads while the browser waits."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The wizard's steps and their fields, most of which are those of the settings pages."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from importlib.util import find_spec

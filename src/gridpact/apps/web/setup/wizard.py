@@ -1,7 +1,5 @@
 """The setup wizard's form input, its validation, and the creation of the community from it."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import closing

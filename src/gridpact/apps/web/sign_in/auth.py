@@ -1,7 +1,5 @@
 """Invitations, passwords and sessions."""
 
-from __future__ import annotations
-
 from asyncio import get_running_loop
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor

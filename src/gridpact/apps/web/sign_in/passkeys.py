@@ -1,7 +1,5 @@
 """WebAuthn routes for registering a passkey and signing in with it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import webauthn

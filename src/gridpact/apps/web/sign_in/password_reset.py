@@ -4,8 +4,6 @@ The response never depends on whether an account exists: the account is looked u
 sent, only after the response has left.
 """
 
-from __future__ import annotations
-
 from asyncio import get_running_loop
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime

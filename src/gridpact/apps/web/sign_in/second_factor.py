@@ -1,7 +1,5 @@
 """The pages on which users set up a second factor, and show it when they sign in."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 import secrets

@@ -1,7 +1,5 @@
 """The languages of the pages, and the choice of one for a reader."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from babel import Locale

@@ -1,7 +1,5 @@
 """Backups as ZIP archives, and the check that a backup can be restored."""
 
-from __future__ import annotations
-
 import lzma
 import shutil
 import zlib

@@ -1,7 +1,5 @@
 """The backup that a server makes before an update. It lies beside the community's folder."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Making the partners' copy, and waiting until a second place holds the office's records."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

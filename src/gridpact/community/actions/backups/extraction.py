@@ -1,7 +1,5 @@
 """Decrypting the files of a copy into a folder."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable
 from itertools import groupby

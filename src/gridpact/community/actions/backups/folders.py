@@ -1,7 +1,5 @@
 """Verified copies of a community's folder, made while its commands may run."""
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from contextlib import closing, suppress
@@ -87,7 +85,7 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
             with suppress(StoreError):  # the backup is complete even if this disk is full
                 write_list(folder / LAST, [Backup(now, str(place))])
             return place, height
-        except (_ChangedError, FileNotFoundError):
+        except _ChangedError, FileNotFoundError:
             sleep(PAUSE_S)
         except OSError as error:
             text = (

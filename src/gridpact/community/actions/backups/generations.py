@@ -1,7 +1,5 @@
 """Finding the newest generation of a copy that can be unpacked and passes its checks."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Making sure that a validator holds the newest copy that any of its partners has."""
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A person's decisions about the copy of the office's records."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 from datetime import date

@@ -3,8 +3,6 @@
 A copy of the key lies beside it, sealed with a recovery code. Each new code replaces the last one.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from pathlib import Path

@@ -4,8 +4,6 @@ An office of release 0.3 copies its files unchecked, and a partner cannot read w
 this is the first check that some generations get.
 """
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from collections.abc import Callable
@@ -188,7 +186,7 @@ def _is_damaged(folder: Path, name: str) -> bool:
             parse_toml(path.read_text("utf-8-sig"))
         elif name.endswith(".json") and not name.startswith("inbox/"):
             json.loads(path.read_bytes())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return True
     return False
 

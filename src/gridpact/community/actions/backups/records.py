@@ -5,8 +5,6 @@ folder never reaches the deputy. A test compares the list with the manual's tabl
 and a target get everything else too, except a node's runtime files.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator

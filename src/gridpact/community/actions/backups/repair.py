@@ -1,7 +1,5 @@
 """Getting damaged files back from the copy."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager

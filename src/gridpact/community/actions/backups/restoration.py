@@ -4,8 +4,6 @@ The records are first unpacked beside the folder and checked. Only after a perso
 they contain does one rename put them in place.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress

@@ -5,8 +5,6 @@ in a file that the office's key has signed. The new key is encrypted for that te
 never for the old key, which may have been stolen.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 from threading import Lock
@@ -110,7 +108,7 @@ def _digest(reader: bytes) -> bytes:
 def _read(path: Path) -> _Handover | None:
     try:
         return msgspec.json.decode(path.read_bytes(), type=_Handover)
-    except (OSError, msgspec.MsgspecError):
+    except OSError, msgspec.MsgspecError:
         return None
 
 

@@ -1,7 +1,5 @@
 """Daily backups: their schedule, and the record of the last failure."""
 
-from __future__ import annotations
-
 from datetime import datetime, time, timedelta
 from pathlib import Path
 from tempfile import TemporaryFile

@@ -1,7 +1,5 @@
 """Reading a folder into a copy, with the checks that keep damage out of it."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sqlite3

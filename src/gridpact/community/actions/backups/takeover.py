@@ -4,8 +4,6 @@ Nothing is installed before a generation has passed its checks. Every later step
 because the copy is replaced only by the last one.
 """
 
-from __future__ import annotations
-
 import shutil
 from itertools import count
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The keys in a validator's folder that open the partners' copy or sign for the office."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from pathlib import Path
@@ -113,6 +111,6 @@ def open_with_code(folder: Path, head: Head, code: str) -> SigningKey:
 def _is_json(content: bytes) -> bool:
     try:
         json.loads(content)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return True

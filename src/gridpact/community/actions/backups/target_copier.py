@@ -1,7 +1,5 @@
 """Keeping the copy on a community's target up to date. That needs no passphrase."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Iterator, Sequence

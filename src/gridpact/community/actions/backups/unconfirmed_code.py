@@ -3,8 +3,6 @@
 So it outlasts a restart of the server. It opens only the key that is needed to read it.
 """
 
-from __future__ import annotations
-
 import base64
 from typing import TYPE_CHECKING
 

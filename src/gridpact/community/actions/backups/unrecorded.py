@@ -1,10 +1,8 @@
 """Actions on the ledger's entries that the office's records lack: recovering and reversing them."""
 
-from __future__ import annotations
-
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from datetime import date
 
 from gridpact.community.actions.billing.issuance.lost_rows import check_waiting_rows
 from gridpact.community.actions.billing.issuance.recovery import Recovery
@@ -16,7 +14,7 @@ from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.invoicing.received_pdf import ReceivedPdf, read_pdf
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import MARKET, Task
+from gridpact.community.office import MARKET, Office, Task
 from gridpact.community.payments.approvals import require_approval
 from gridpact.community.payments.ledger_balances import begin_tracking, reverse_foreign_bookings
 from gridpact.community.views.backups.unrecorded import (
@@ -43,12 +41,6 @@ from gridpact.ledger.kernel.key_parts import BillKey
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.supply.bills import parse_seller
 from gridpact.markets.sharing.rules import has_supply_contracts
-
-if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
-    from datetime import date
-
-    from gridpact.community.office import Office
 
 ALL = "all"
 """Stands for the ids of all entries on which an action can decide."""

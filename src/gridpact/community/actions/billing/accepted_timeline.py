@@ -1,7 +1,5 @@
 """Keeping the accepted timeline in step with the settings and the members."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 

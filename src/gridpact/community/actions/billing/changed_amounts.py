@@ -1,7 +1,5 @@
 """Amounts that change for members when days are settled again after they were invoiced."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date
 from itertools import product

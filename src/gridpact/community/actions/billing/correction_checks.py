@@ -1,7 +1,5 @@
 """Findings on documents that meet a cancellation or an erasure, or change input VAT."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from gridpact.community.actions.billing.issuance.receivables import (

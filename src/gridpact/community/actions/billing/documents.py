@@ -1,11 +1,11 @@
 """Actions on a period's documents: closing, cancelling and delivering them."""
 
-from __future__ import annotations
-
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from itertools import filterfalse
-from typing import TYPE_CHECKING, NamedTuple
+from pathlib import Path
+from typing import NamedTuple
 
 from gridpact.community.actions.billing.accepted_timeline import (
     accept_corrected_values,
@@ -44,10 +44,11 @@ from gridpact.community.billing.tax_checks import check_taxes
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.governance.vat_checks import project_vat_declaration
+from gridpact.community.invoicing import Document
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.mail.server.failures import MailFailure
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import LEDGER, command_line
+from gridpact.community.office import LEDGER, Office, command_line
 from gridpact.community.payments.approvals import check_limit, has_limit
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.blocked_debits import DebitForecast
@@ -62,13 +63,6 @@ from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.energy.tables.calendar import days_between
 from gridpact.node.client.submission import runs_by_itself
-
-if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
-    from pathlib import Path
-
-    from gridpact.community.invoicing import Document
-    from gridpact.community.office import Office
 
 
 class IssuedFiles(NamedTuple):

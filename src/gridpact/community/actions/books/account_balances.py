@@ -1,9 +1,9 @@
 """The action that enters the real balance of a bank account or of the cash."""
 
-from __future__ import annotations
-
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
@@ -20,9 +20,6 @@ from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-    from datetime import date
-
     from gridpact.community.office import Office
 
 _BANK_NAMES, _CASH_NAMES = ("BANK", "BANKACCOUNT", "BANKKONTO"), ("CASH", "KASSE", "KASSA")

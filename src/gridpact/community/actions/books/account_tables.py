@@ -1,7 +1,5 @@
 """The action that changes the table of accounts for the accountant's program."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

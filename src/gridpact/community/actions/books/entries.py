@@ -1,7 +1,5 @@
 """Actions on income and costs that have no invoice."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

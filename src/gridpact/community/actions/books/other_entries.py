@@ -1,7 +1,5 @@
 """The booking of income and costs that have no invoice."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from sqlite3 import Connection

@@ -4,8 +4,6 @@ The office runs the same action as for a key in its custody, and sends the membe
 if that action builds exactly the transaction that the member signed.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
@@ -63,7 +61,7 @@ def open_signed_step(office: Office, envelope: bytes, sealed: bytes, today: date
     try:
         header = decode(Envelope, envelope)
         payload = open_payload(_PAYLOADS[header.kind], sealed)
-    except (CodecError, KeyError):
+    except CodecError, KeyError:
         _reject("signature", "this is not a step on a supply contract; use gridpact.MemberClient")
     party = office.value(party_key(header.sender), Party)
     digest = signing_digest(office.genesis_hash, envelope)

@@ -1,7 +1,5 @@
 """The action that signs a step on an offer or contract, and notifies the other party."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import date, timedelta

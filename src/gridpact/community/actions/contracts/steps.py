@@ -6,8 +6,6 @@ the step is not allowed, it changes nothing and raises InputError with the name 
 field. Callers hold the folder's lock.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NoReturn
 from unicodedata import category

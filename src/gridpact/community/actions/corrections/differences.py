@@ -1,10 +1,9 @@
 """The two answers to differences between the timeline and what was invoiced: bill them, or not."""
 
-from __future__ import annotations
-
 from collections import Counter
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from datetime import date
 
 from msgspec.structs import replace
 
@@ -32,7 +31,7 @@ from gridpact.community.facts.replacements import record_earlier_edits
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.invoicing.printable import is_printable
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import MARKET
+from gridpact.community.office import MARKET, Office
 from gridpact.community.readings.staleness import describe_waiting_days, simulate
 from gridpact.community.trading.unconfirmed_days import require_confirmed
 from gridpact.community.views.corrections.plan import CorrectionPlan, plan_correction
@@ -44,12 +43,6 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message, Money, join_messages, verbatim
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.oversight.pending import list_pending_days
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-    from datetime import date
-
-    from gridpact.community.office import Office
 
 REASON_MAX = 200
 

@@ -1,7 +1,5 @@
 """Actions on rows that the office adds to a member's next document by hand."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

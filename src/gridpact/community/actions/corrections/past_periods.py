@@ -1,10 +1,9 @@
 """Actions on the past: correcting an invoiced period's facts, and locking a finished year."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from gridpact.community.actions.billing.accepted_timeline import accept_corrected_values
 from gridpact.community.actions.billing.issuance.period_facts import store_inferred_facts
@@ -27,7 +26,7 @@ from gridpact.community.facts.differences import list_differences
 from gridpact.community.facts.kinds import require_agreed_settings
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import command_line
+from gridpact.community.office import Office, command_line
 from gridpact.community.payments.statement_balances import read_coverage
 from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.cash_tables import describe_comparison
@@ -37,11 +36,6 @@ from gridpact.community.views.corrections.plan import CorrectionPlan, plan_corre
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, verbatim
 from gridpact.energy.tables.calendar import FIRST_DATE
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
-    from gridpact.community.office import Office
 
 
 @dataclass(frozen=True)

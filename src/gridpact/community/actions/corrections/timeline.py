@@ -1,7 +1,5 @@
 """The action that gives a changed value its first day."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

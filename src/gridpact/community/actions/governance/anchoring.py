@@ -4,11 +4,10 @@ Nothing here changes the community's records or ledger. It therefore needs neith
 nor the office's key, and no other work ever depends on it.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import batched
 from pathlib import Path
 from threading import Event, Thread
 
@@ -147,8 +146,9 @@ def _send_anchors(
         raise InputError([Problem(str(folder), text)])
     author, nonce = Author(history.community, unlock_with(folder / ANCHOR_KEY).sign), history.nonce
     for chain, blocks in status.unanchored.items():
-        for first in range(0, len(blocks), BLOCKS_AT_ONCE):
-            body, nonce = AnchorHashes(chain, blocks[first : first + BLOCKS_AT_ONCE]), nonce + 1
+        for batch in batched(blocks, BLOCKS_AT_ONCE):
+            body = AnchorHashes(chain, list(batch))
+            nonce += 1
             written = TransactionRequest(author, Kind.ANCHOR_HASHES, body, None)
             client.submit(sign_transaction(history.parent, written, nonce)[0])
 

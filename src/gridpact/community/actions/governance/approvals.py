@@ -1,7 +1,5 @@
 """Sending a validator's answer to a request for approval to the ledger of its folder."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.governance.oversight import names_days, names_notices

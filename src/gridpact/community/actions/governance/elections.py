@@ -1,7 +1,5 @@
 """The action by which a member takes part in the election of validators."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

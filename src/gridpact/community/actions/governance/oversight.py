@@ -3,10 +3,9 @@
 Each has two steps: the first returns what is to be shown, and the second signs exactly that.
 """
 
-from __future__ import annotations
-
 import calendar
 import re
+from itertools import batched
 from typing import TYPE_CHECKING
 
 from gridpact.community.governance.notice_summaries import NoticeSummary, summarize_notices
@@ -83,8 +82,8 @@ def release_readings(folder: Path, key: SigningKey, span: PendingSpan) -> int:
     for day in span.days:
         # The ledger compares these hashes, so a release never covers a later change.
         members = [MemberRelease(member.member, member.digest) for member in day.members]
-        for first in range(0, len(members), STATEMENTS_MAX):
-            body, payload = CheckDay(MARKET, day.day), Releases(members[first:][:STATEMENTS_MAX])
+        for batch in batched(members, STATEMENTS_MAX):
+            body, payload = CheckDay(MARKET, day.day), Releases(list(batch))
             written.append(TransactionRequest(author, Kind.RELEASE_READINGS, body, payload))
     send_with_shared_keys(folder, written)
     return max(0, missing)
@@ -120,8 +119,7 @@ def acknowledge_notices(
     # A notice gets a new number whenever it grows, so a number covers only what was shown.
     numbers = [summary.notice.number for summary in notices]
     bodies = (
-        AcknowledgeNotices(MARKET, numbers[first:][:NOTICES_AT_ONCE])
-        for first in range(0, len(numbers), NOTICES_AT_ONCE)
+        AcknowledgeNotices(MARKET, list(batch)) for batch in batched(numbers, NOTICES_AT_ONCE)
     )
     written = [TransactionRequest(author, Kind.ACKNOWLEDGE_NOTICES, body, None) for body in bodies]
     send_with_shared_keys(folder, written)

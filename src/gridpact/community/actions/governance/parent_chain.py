@@ -1,7 +1,5 @@
 """The founding of a parent chain, which has validators like a consortium, but no office."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Sending a validator's proposals and votes to the ledger of its folder."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol

@@ -1,7 +1,5 @@
 """Actions that record a letter to all members, and e-mail it to each at most once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date, timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """The action that fetches meter files and bank statements from the community's mailbox."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

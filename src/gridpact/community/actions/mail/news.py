@@ -1,7 +1,5 @@
 """The actions that write, edit and delete the office's news."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

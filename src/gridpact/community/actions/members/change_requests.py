@@ -1,7 +1,5 @@
 """Actions on change requests: a member sends or withdraws one, and the office decides on it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, time
 from typing import TYPE_CHECKING, NamedTuple

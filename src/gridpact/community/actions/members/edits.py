@@ -1,10 +1,9 @@
 """Actions on members: the member table, single edits, applications and erasure."""
 
-from __future__ import annotations
-
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import timedelta
-from typing import TYPE_CHECKING
+from datetime import date, timedelta
+from pathlib import Path
 
 from gridpact.community.actions.billing.accepted_timeline import accept_values
 from gridpact.community.actions.billing.changed_amounts import note_further_corrections
@@ -30,7 +29,7 @@ from gridpact.community.database.doubtful_columns import save_doubtful_columns
 from gridpact.community.eda.events import OPEN_END
 from gridpact.community.facts.timeline import list_undated_entries
 from gridpact.community.findings import Finding, Level, list_findings
-from gridpact.community.member_types import Person
+from gridpact.community.member_types import Member, Person
 from gridpact.community.members.applications import find_application, set_accepting
 from gridpact.community.members.changes import DIRECTION_ADDED, describe_billing
 from gridpact.community.members.directory import find_person, read_people
@@ -48,6 +47,7 @@ from gridpact.community.members.membership_gaps import find_membership_gaps
 from gridpact.community.members.payee_checks import check_new_accounts, check_new_names
 from gridpact.community.members.rows import VALUE_GUESSED
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import Office
 from gridpact.community.tariffs.plausibility import check_end, check_start
 from gridpact.community.value_checks import ask_about_cents
 from gridpact.community.views.backups.office_copy import list_unerased_folders
@@ -60,14 +60,6 @@ from gridpact.community.views.members.table_questions import check_reversals
 from gridpact.community.views.questions import apply_answers, is_answered, select_open
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages, verbatim
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
-    from datetime import date
-    from pathlib import Path
-
-    from gridpact.community.member_types import Member
-    from gridpact.community.office import Office
 
 
 def compute_version(office: Office, people: Iterable[Person]) -> str:

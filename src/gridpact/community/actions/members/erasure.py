@@ -1,7 +1,5 @@
 """Erasure of a member that has left. Invoices and bank records stay, as the law requires."""
 
-from __future__ import annotations
-
 import shutil
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Erasure of a member's name from the texts that the office has written."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The action that names a member's metering points."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

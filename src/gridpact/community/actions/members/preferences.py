@@ -1,7 +1,5 @@
 """The action that saves a member's own choices."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 

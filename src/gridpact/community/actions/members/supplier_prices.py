@@ -1,7 +1,5 @@
 """The action that enters the prices of a member's own supplier."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date, timedelta
 from decimal import Decimal
@@ -280,7 +278,7 @@ def _split_text(text: str, key: str) -> tuple[int | None, str]:
         return None, text
     try:
         return micro_per_kwh(float(first.replace(",", "."))), windows
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         message = Message("{value} is not a price. Enter one such as 28.5.", value=shown(first))
         raise InputError([Problem(key, message)]) from None
 

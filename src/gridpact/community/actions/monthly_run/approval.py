@@ -1,7 +1,5 @@
 """The actions of the monthly run: approving a period, continuing it, and fetching its files."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date, datetime, time, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The e-mails that call the treasurer to the monthly run or to requests. None names a member."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple

@@ -4,8 +4,6 @@ They have no text that an applicant or a member has entered. The first key of ea
 time, so that there is one e-mail in it at most; later requests wait for the next span.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.monthly_run.notices import Notice, read_reported

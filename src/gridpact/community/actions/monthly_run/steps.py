@@ -4,8 +4,6 @@ A step leaves the run's record only after it is done, so a crash repeats it. Tha
 each step looks at the documents, deliveries and SEPA batches that exist, and adds only the rest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, NamedTuple

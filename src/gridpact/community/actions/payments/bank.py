@@ -1,7 +1,5 @@
 """Actions that book members' payments: bank statements, cash, write-offs and refunds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date

@@ -1,7 +1,5 @@
 """Actions that write and withdraw SEPA files, and the checks before a file goes to the bank."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, time

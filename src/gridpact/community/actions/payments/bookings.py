@@ -3,8 +3,6 @@
 Each command checks all of its input first, then writes the database, and then the ledger.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from contextlib import suppress
 from dataclasses import dataclass

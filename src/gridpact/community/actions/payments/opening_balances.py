@@ -1,11 +1,12 @@
 """The action that enters the balances of a community that comes from another program."""
 
-from __future__ import annotations
-
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass
+from datetime import date
 from decimal import Decimal
-from typing import TYPE_CHECKING, NamedTuple
+from sqlite3 import Connection
+from typing import NamedTuple
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
@@ -15,7 +16,9 @@ from gridpact.community.database.opening_balances import (
     post_opening_balance,
 )
 from gridpact.community.findings import Finding, Level
+from gridpact.community.member_types import Person
 from gridpact.community.members.directory import payer_named, read_people
+from gridpact.community.office import Office
 from gridpact.community.payments.bad_debts import require_bookable
 from gridpact.community.payments.balances import payable_documents
 from gridpact.community.payments.ledger_balances import (
@@ -29,14 +32,6 @@ from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.energy.tables.dialect import COMMENT
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from datetime import date
-    from sqlite3 import Connection
-
-    from gridpact.community.member_types import Person
-    from gridpact.community.office import Office
 
 # Three decimals are rejected, because 1.250 can also mean 1250.
 _ROW = re.compile(r'"?([^;\t]+?)"?\s*[;\t]\s*"?([-+]?[0-9]{1,7}(?:[.,][0-9]{1,2})?)"?')

@@ -1,7 +1,5 @@
 """The writing, recording and sending of reminders."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from dataclasses import replace
 from datetime import date, datetime

@@ -1,7 +1,5 @@
 """Actions that write and send reminders for overdue invoices."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """The action that enters the reason of a returned direct debit."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -1,26 +1,20 @@
 """The action that enters subscriptions and repayments of cooperative shares."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, get_args
+from sqlite3 import Connection
+from typing import get_args
 
 from gridpact.community.actions.payments.opening_balances import OpeningBalance, SetOpeningBalances
-from gridpact.community.database.shares import ShareKind, make_share_reference, post_share
+from gridpact.community.database.shares import ShareKind, Shares, make_share_reference, post_share
 from gridpact.community.findings import Finding, Level, build_stop
+from gridpact.community.office import Office
 from gridpact.community.payments.bad_debts import require_bookable
 from gridpact.community.payments.balances import dues, paid_and_sent, require_at_rest
 from gridpact.community.payments.other_items import read_shares
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from sqlite3 import Connection
-
-    from gridpact.community.database.shares import Shares
-    from gridpact.community.office import Office
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,5 @@
 """The action that records that the bank did not execute one payment of a SEPA file."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The action that answers the question about devices' readings by billing the files instead."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 

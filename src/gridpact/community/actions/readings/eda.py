@@ -1,11 +1,11 @@
 """Austria's EDA processes: requests to the grid operator, which a person confirms."""
 
-from __future__ import annotations
-
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass, field
+from datetime import date
 from smtplib import SMTPRecipientsRefused, SMTPResponseException
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from msgspec.structs import replace
 
@@ -15,6 +15,7 @@ from gridpact.community.actions.readings.imports.eda_answers import get_document
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.demo_guard import require_real
 from gridpact.community.eda.answers import (
+    Holders,
     find_holder,
     normalize_point,
 )
@@ -40,17 +41,10 @@ from gridpact.community.eda.requests import (
 )
 from gridpact.community.findings import Finding, Level
 from gridpact.community.mail.server import connect
-from gridpact.community.settings import Mail
+from gridpact.community.office import Office
+from gridpact.community.settings import Eda, Mail
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from datetime import date
-
-    from gridpact.community.eda.answers import Holders
-    from gridpact.community.office import Office
-    from gridpact.community.settings import Eda
 
 Process = Literal["register", "request-data", "revoke", "request-list", "change-factor"]
 _CODES = {
@@ -158,7 +152,7 @@ class SendEdaRequest(Action[Draft, str]):
                 record_events(folder, [replace(event, is_unconfirmed=True)])
                 try:
                     server.send_message(build_mail(preview, message_id, session.now))
-                except (SMTPRecipientsRefused, SMTPResponseException):
+                except SMTPRecipientsRefused, SMTPResponseException:
                     remove_event(folder, event)
                     raise
                 record_events(folder, [event])

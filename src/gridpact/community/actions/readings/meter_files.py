@@ -1,11 +1,9 @@
 """Actions on meter readings: imports, estimates, the inbox and remembered formats."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import date
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from gridpact.community.actions.billing.changed_amounts import note_further_corrections
 from gridpact.community.actions.readings.imports.checks import check_import
@@ -27,6 +25,7 @@ from gridpact.community.actions.types import (
     compute_digest,
 )
 from gridpact.community.findings import Level, list_findings
+from gridpact.community.office import Office
 from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.readings.formats import forget_format
 from gridpact.community.readings.gaps import describe_waiting
@@ -34,12 +33,7 @@ from gridpact.community.readings.inbox import MIN_AGE_S, reject_file
 from gridpact.community.views.billing.checks import check_statements
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
-
-if TYPE_CHECKING:
-    from datetime import date
-
-    from gridpact.community.office import Office
-    from gridpact.energy.metering.profile import FormatProfile
+from gridpact.energy.metering.profile import FormatProfile
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,5 @@
 """Actions on the folder as a whole: its settings, and the confirmation of a restore."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import date
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Actions for a community's public site."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

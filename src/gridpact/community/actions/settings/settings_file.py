@@ -1,7 +1,5 @@
 """Changes to `community.toml` that keep its comments and never overwrite another person's edit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import date
 from pathlib import Path

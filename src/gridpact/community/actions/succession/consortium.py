@@ -1,7 +1,5 @@
 """The office's part in a consortium's move: it proposes the move, and begins it once approved."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import time

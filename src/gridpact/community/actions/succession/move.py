@@ -7,8 +7,6 @@
 4. The successor imports the carried entries, and the members get their meters.
 """
 
-from __future__ import annotations
-
 import shutil
 from contextlib import closing
 from typing import TYPE_CHECKING

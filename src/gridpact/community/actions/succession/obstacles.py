@@ -1,7 +1,5 @@
 """The reasons why a ledger's entries cannot be carried to a successor."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 This is no duty, because duties wait for a quorum, and a frozen chain soon has none.
 """
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections import Counter

@@ -1,10 +1,8 @@
 """The import transactions that carry a ledger's state to its successor."""
 
-from __future__ import annotations
-
 import shutil
 from itertools import groupby, islice
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.creation import LIMITS
 from gridpact.core.codec import Wire, decode, encode
@@ -36,7 +34,6 @@ if TYPE_CHECKING:
     from gridpact.ledger.kernel import Entry
     from gridpact.node.storage.store import LedgerStore
 
-_Item = TypeVar("_Item", CarriedEntry, CarriedRow)
 _HEADROOM_BYTES = 1024
 """Space for the rest of an envelope, or for a payload's salt."""
 _IMPORT_S = 120
@@ -160,9 +157,9 @@ def _is_party(item: CarriedEntry) -> bool:
     return parse_namespace(item.key) in PARTIES
 
 
-def _fill(
-    items: Iterable[_Item], classify: Callable[[_Item], tuple[str, bool]]
-) -> Iterator[tuple[str, list[_Item]]]:
+def _fill[Item: (CarriedEntry, CarriedRow)](
+    items: Iterable[Item], classify: Callable[[Item], tuple[str, bool]]
+) -> Iterator[tuple[str, list[Item]]]:
     """Split carried entries into chunks that fit a transaction; yield each with its owner.
 
     Args:
@@ -170,7 +167,7 @@ def _fill(
     """
     for (owner, is_body), group in groupby(items, classify):
         max_bytes = (LIMITS.envelope_bytes if is_body else LIMITS.payload_bytes) - _HEADROOM_BYTES
-        chunk: list[_Item] = []
+        chunk: list[Item] = []
         free_bytes = max_bytes
         for item in group:
             if (size := len(encode(item))) > max_bytes:

@@ -1,7 +1,5 @@
 """The plan of a move: its checks, the successor's genesis and settings, and the carried state."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 import time

@@ -4,8 +4,7 @@ A successor imports exactly what the frozen ledger hands over. So the office ren
 points on the copy that it is about to freeze, with its ordinary transactions.
 """
 
-from __future__ import annotations
-
+from itertools import batched
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -65,8 +64,8 @@ def rename_points(
     tasks += _plan_contracts(office, pseudonyms)
     tasks += _plan_days(office)
     phase = (office.value(CLOCK, Clock) or Clock(0, [])).phase
-    for barrier, first in enumerate(range(0, len(tasks), AT_ONCE), phase + 1):
-        written = [TransactionRequest(author, *task[:3]) for task in tasks[first : first + AT_ONCE]]
+    for barrier, batch in enumerate(batched(tasks, AT_ONCE), phase + 1):
+        written = [TransactionRequest(author, *task[:3]) for task in batch]
         send(copy, [*written, TransactionRequest(author, Kind.BARRIER, Barrier(barrier), None)])
     with read_ledger(copy) as view:
         live = dict(view.store.entries(office.entries.loaded, LEAVES))

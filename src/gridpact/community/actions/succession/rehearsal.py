@@ -1,7 +1,5 @@
 """Rehearsals of a move. A real community never gets a rehearsal clock; only a copy of it does."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The genesis of a consortium's successor, which each validator derives from its own ledger."""
 
-from __future__ import annotations
-
 from itertools import count
 from typing import TYPE_CHECKING, cast
 

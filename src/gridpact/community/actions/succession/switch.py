@@ -1,7 +1,5 @@
 """A stopped validator's change from a frozen chain to its successor, which survives a crash."""
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 

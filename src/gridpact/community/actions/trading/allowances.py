@@ -1,7 +1,5 @@
 """The choice of a community's carbon allowances, with one validator or with several."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING

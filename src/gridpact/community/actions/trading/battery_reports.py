@@ -4,8 +4,6 @@ Like a device's reading, this is a measurement that arrives every minute. So it 
 the office's write lock nor enters the history of changes.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from pathlib import Path
 

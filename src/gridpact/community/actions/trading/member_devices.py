@@ -1,12 +1,10 @@
 """Actions on a member's key, its meter's key and its agent's instructions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from gridpact.community.actions.types import Action, ActionOutcome, Plan, Result, Session
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.member_types import Person
 from gridpact.community.members.directory import person_named, read_people
 from gridpact.community.members.keys import (
@@ -27,7 +25,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class _MemberAction(Action[Person, Result]):
+class _MemberAction[Result](Action[Person, Result]):
     member: Person | str
     """The member, or its id, number, name or e-mail address."""
 

@@ -1,7 +1,5 @@
 """The office's key in a running node, which follows a takeover and a change of the key."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache, partial
 from pathlib import Path

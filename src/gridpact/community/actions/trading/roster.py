@@ -1,7 +1,5 @@
 """The agents that the office runs for members whose keys it holds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path

@@ -1,10 +1,8 @@
 """The office's change of the market terms, with one validator or with several."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, time
-from typing import TYPE_CHECKING
 
 from gridpact.community.actions.backups.office_key import unseal_duty_key
 from gridpact.community.actions.governance.voting import enact_due_proposals, submit_proposal
@@ -12,7 +10,7 @@ from gridpact.community.actions.types import Action, ActionOutcome, Plan, Sessio
 from gridpact.community.findings import Level, list_findings
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.summaries import ProposalSummary
-from gridpact.community.office import Task
+from gridpact.community.office import Office, Task
 from gridpact.community.trading.own_price_checks import list_binding_prices
 from gridpact.community.trading.own_prices import sign_records
 from gridpact.community.trading.retail_vat import check_retail_vat
@@ -22,20 +20,14 @@ from gridpact.community.views.questions import apply_answers, ask_about_retail_v
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.governance.types import list_proposals
+from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.own_prices import do_prices_bind
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms
 from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.duty_key import DUTY_KEY
-from gridpact.node.signer.keyfile import unlock_with
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
-    from gridpact.community.office import Office
-    from gridpact.ledger.rules.genesis import Market
-    from gridpact.node.signer.keyfile import SigningKey
+from gridpact.node.signer.keyfile import SigningKey, unlock_with
 
 
 def needs_approval(office: Office) -> bool:

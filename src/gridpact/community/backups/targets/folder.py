@@ -1,7 +1,5 @@
 """A target that is a folder on another disk."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Iterator

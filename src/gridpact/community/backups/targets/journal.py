@@ -4,8 +4,6 @@ A listed part is reused as it is, and any other content gets a new key and nonce
 written, only the journal has these keys, so abandoned parts are unreadable once it is deleted.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import date
 from threading import Lock

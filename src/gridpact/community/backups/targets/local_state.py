@@ -1,7 +1,5 @@
 """The chosen target and the state of its copy, as the community's folder records them."""
 
-from __future__ import annotations
-
 import time
 from datetime import date
 from pathlib import Path

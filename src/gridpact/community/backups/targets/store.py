@@ -5,8 +5,6 @@ added once its parts are durable, and is deleted before them. A file that cannot
 for a later attempt, and counts as absent.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The address of a target, and the operations that every kind of target has."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -4,8 +4,6 @@ A large community's month takes thousands of requests, for which `http.client` n
 httpx's processor time. It follows no redirect, so the password goes to no other host.
 """
 
-from __future__ import annotations
-
 import time
 from base64 import b64encode
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Amounts as banks write them in tables."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The money columns of a table, found from its numbers where the names do not tell."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise, permutations
 from typing import NamedTuple

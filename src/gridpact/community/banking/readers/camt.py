@@ -1,7 +1,5 @@
 """Reader for ISO 20022 account reports, statements and notifications (CAMT.052, .053, .054)."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator

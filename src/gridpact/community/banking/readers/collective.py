@@ -1,7 +1,5 @@
 """Collective bookings, and the rows below them that list their single payments."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.community.banking.readers.cells import Row

@@ -1,7 +1,5 @@
 """The header of a bank's table and the roles of its columns."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import replace

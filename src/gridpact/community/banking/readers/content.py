@@ -1,7 +1,5 @@
 """The roles that the cells of a table give to columns with unknown names."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Dates as banks and spreadsheets write them in tables."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """The direction of each payment in a table, which must be certain or stated by a person."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from itertools import pairwise

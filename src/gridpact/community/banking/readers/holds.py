@@ -4,8 +4,6 @@ PayPal keeps a hold as pending for ever, but lists its release as completed. On 
 release would be money that the community has never received.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.community.banking.readers import vocabulary

@@ -1,7 +1,5 @@
 """A bank's table with the roles of its columns."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from dataclasses import dataclass
 

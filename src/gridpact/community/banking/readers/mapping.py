@@ -1,7 +1,5 @@
 """A person's mapping of a table's columns, as lines of `COLUMN=ROLE`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from gridpact.core.errors import InputError, Problem, shown

@@ -1,7 +1,5 @@
 """Options for parsing a bank statement: the expected account, and ambiguous format details."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Classification of a table's rows into transactions, balances and rows that move no money."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Reader for SWIFT MT940 statements, with the German and Dutch structures of field 86."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from datetime import date

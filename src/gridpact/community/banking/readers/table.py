@@ -1,7 +1,5 @@
 """Reader for the tables that banks export as CSV or as a workbook."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Verification of a table's amounts against its opening, closing and running balances."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from itertools import accumulate, pairwise

@@ -1,7 +1,5 @@
 """The words that banks use in tables, in a normalized spelling."""
 
-from __future__ import annotations
-
 import re
 from unicodedata import combining, normalize
 

@@ -5,8 +5,6 @@ A file turns the previous format into the one with its number, which SQLite stor
 A released file never changes.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING
 

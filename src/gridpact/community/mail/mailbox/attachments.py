@@ -1,7 +1,5 @@
 """The sender, the date and the attached files of an e-mail."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from base64 import b64decode

@@ -6,10 +6,9 @@ again is harmless: a file that is logged or waiting is not saved a second time, 
 table, and the inbox recognises an imported message.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass, field
+from itertools import batched
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.recognition import recognize_statement
@@ -112,8 +111,8 @@ class _Fetch:
             state.ignored = [item for item in state.ignored if item.uid in present]
             state.unlisted = [uid for uid in state.unlisted if uid in present]
         uids = remote.list_uids(state.last_uid + 1)
-        for start in range(0, len(uids), BATCH):
-            for envelope in remote.read_envelopes(uids[start : start + BATCH]):
+        for batch in batched(uids, BATCH):
+            for envelope in remote.read_envelopes(batch):
                 self._read_message(remote, envelope)
                 state.last_uid = envelope.uid
             self.store_position()

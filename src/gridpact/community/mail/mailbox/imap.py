@@ -1,7 +1,5 @@
 """Read-only access to a folder of an IMAP server (RFC 3501), over TLS with a verified name."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64encode
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """The content of S/MIME's opaque signed form (RFC 5652, section 5). No signature is verified."""
 
-from __future__ import annotations
-
 from pyasn1.codec.ber.decoder import decode
 from pyasn1.error import PyAsn1Error
 from pyasn1.type.namedtype import NamedType, NamedTypes

@@ -1,7 +1,5 @@
 """The record of how far the mailbox has been read, and of what went wrong there."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING, Literal
 

@@ -1,7 +1,5 @@
 """The record of the bank statements that came by e-mail, whose senders can be forged."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

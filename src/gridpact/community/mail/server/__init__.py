@@ -1,7 +1,5 @@
 """The community's e-mail account: addresses, and the sending of messages through its server."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The errors of an SMTP server and of the connection to it, and their meaning (RFC 5321)."""
 
-from __future__ import annotations
-
 import re
 from smtplib import (
     SMTPAuthenticationError,

@@ -1,7 +1,5 @@
 """Plausibility check of imported readings against each member's usual consumption and feed-in."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal

@@ -4,8 +4,6 @@ The checks of whole days miss a wrong factor in a part, because the rest of the 
 load and the last digits as they were. `tools/measure_checks.py` measures this check too.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import cache
 from itertools import chain, pairwise

@@ -1,12 +1,10 @@
 """Daily totals of new and stored readings, on which the checks of an import work."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from functools import lru_cache
 from heapq import nlargest
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -26,7 +24,6 @@ if TYPE_CHECKING:
     from gridpact.community.readings.series import Readings
     from gridpact.ledger.days.types import MarkedEnergy, PointEnergy
 
-Value = TypeVar("Value")
 
 CONSUMPTION, FEED_IN = DIRECTIONS = (0, 1)
 REFERENCE_DAYS, REFERENCE_DAYS_MIN = 28, 7
@@ -151,7 +148,7 @@ def drop_covered_days(days: Mapping[date, DayTotal]) -> dict[date, DayTotal]:
     return {day: total for day, total in days.items() if total.peak_w * COVERED_FACTOR > best_w}
 
 
-def select_series(
+def select_series[Value](
     member: Member, totals: Mapping[tuple[str, int], Mapping[date, Value]]
 ) -> Iterator[tuple[str, int, dict[date, Value]]]:
     """Yield each metering point and direction of a member, with the days on which it is theirs."""

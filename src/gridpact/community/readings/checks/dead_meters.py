@@ -1,7 +1,5 @@
 """Meters that seem to have failed, because they report zeros as measured values."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Detection of gross load and generation that are about to be billed as grid registers."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np

@@ -4,8 +4,6 @@ A replaced current transformer does that. No single day proves it, but a run of 
 steadier a meter is, the fewer days it takes. Stored days count, so that daily files show it too.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import timedelta
 from itertools import chain, islice

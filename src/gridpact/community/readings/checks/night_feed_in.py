@@ -1,7 +1,5 @@
 """Members that feed in at night, which a solar plant cannot do."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Checks for readings that repeat themselves, those of other days, or those of another meter."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The findings on faults in the shape of imported readings, with their remedies."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from statistics import median
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ Each day is judged with the days before it, so that a daily message is checked l
 `tools/measure_checks.py` measures the false alarms and the detection of planted faults.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import timedelta
 from functools import partial

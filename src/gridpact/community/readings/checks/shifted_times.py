@@ -4,8 +4,6 @@ A season, a cloud or a battery makes the hours with feed-in longer or shorter. O
 moves their start and their end the same way.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ A failed meter and a roof under snow give the same zeros. Only the plant's earli
 other plants can tell them apart, and a person must where these do not.
 """
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ A sender may join a day from two sources, so no gap and no end of a file shows w
 begin. The search is quick and generous, and `day_parts` judges its results.
 """
 
-from __future__ import annotations
-
 from itertools import groupby
 from statistics import median, median_low
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Check for two meters that have exchanged their usual consumption, as swapped columns do."""
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 

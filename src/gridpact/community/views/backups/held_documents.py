@@ -1,7 +1,5 @@
 """The documents that members must not see yet, because they wait for the copy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import groupby
 from pathlib import Path

@@ -3,8 +3,6 @@
 Files wait for the partners if there are any, and otherwise for the community's target.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The ledger's entries that the office's records lack, after a restore or the theft of a key."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.backups.restore import list_erased_members

@@ -1,7 +1,5 @@
 """The checks before money moves, which `close` and `bank sepa` run in every mode."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date

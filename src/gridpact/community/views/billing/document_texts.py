@@ -5,8 +5,6 @@ ids. Its sentences are therefore recognized by their wording. Text that is not r
 office's own, and stays as it is.
 """
 
-from __future__ import annotations
-
 import re
 from calendar import monthrange
 from collections.abc import Callable, Iterator

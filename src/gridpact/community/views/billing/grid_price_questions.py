@@ -1,7 +1,5 @@
 """The question about a price for grid energy that covers only some hours."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from itertools import product
 from typing import TYPE_CHECKING, get_args

@@ -1,7 +1,5 @@
 """The state of the monthly run: which period is next, and what holds up its SEPA files."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import TYPE_CHECKING
 

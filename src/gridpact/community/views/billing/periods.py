@@ -1,7 +1,5 @@
 """The billing periods with their states, as the terminal and the browser list them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, timedelta

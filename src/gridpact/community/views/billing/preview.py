@@ -1,7 +1,5 @@
 """Preview a community's documents from a member table and meter files, without a ledger."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Write the files of a preview: each member's documents and a summary of the gains."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING
 

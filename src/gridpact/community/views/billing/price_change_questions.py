@@ -3,8 +3,6 @@
 The file can be edited by hand, so no action's plan sees every change.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 from itertools import pairwise

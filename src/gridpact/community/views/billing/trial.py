@@ -1,7 +1,5 @@
 """A trial period: each member's total beside the one that another billing program has computed."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """Money that entered and left the bank account, by month."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """A year's income and expenses as they were paid, from the opening to the closing balance."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from datetime import date

@@ -1,7 +1,5 @@
 """The cash report as tables and sentences, which terminal, pages, PDF and XLSX share."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.journal import Account

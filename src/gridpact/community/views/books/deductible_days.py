@@ -1,7 +1,5 @@
 """The days of supply for which the community may deduct input VAT, and corrections of them."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date
 from functools import cache

@@ -1,7 +1,5 @@
 """Enter, categorize, reverse and list income and costs that have no invoice."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from datetime import date

@@ -1,7 +1,5 @@
 """Questions about other income and costs: money that counts twice, and VAT against the status."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.connection import read_database

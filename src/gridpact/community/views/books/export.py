@@ -1,7 +1,5 @@
 """Write the books of a year into one folder."""
 
-from __future__ import annotations
-
 import re
 from functools import cache, partial
 from typing import TYPE_CHECKING

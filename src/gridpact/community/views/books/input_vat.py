@@ -1,7 +1,5 @@
 """The VAT on credit notes that the community cannot deduct, and changes to it."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date
 from fractions import Fraction

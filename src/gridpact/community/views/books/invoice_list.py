@@ -1,7 +1,5 @@
 """All invoices, credit notes and cancellations, with their payment state."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from datetime import date

@@ -1,7 +1,5 @@
 """The journal as people read it: each posting with its member, its document and what happened."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

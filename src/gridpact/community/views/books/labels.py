@@ -1,7 +1,5 @@
 """Translatable names of accounts, states and kinds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The content of members' letters: account statements, producers' statements and reminders."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The statements of a year that one member may read."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 An opening balance is not posted to the journal, because an earlier statement can replace it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Render letters and reports as PDF, in the community's language and currency."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from datetime import date

@@ -4,8 +4,6 @@ A period is summed once, and the result is stored. Otherwise a correction or an 
 a second version, whose difference from the first is the energy of one member.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import date
 from threading import Lock

@@ -1,7 +1,5 @@
 """One consistent snapshot of the journal with its vouchers, from which all reports are computed."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import date
 from sqlite3 import Connection

@@ -1,7 +1,5 @@
 """The books as tables, which terminal, PDF, CSV and XLSX share."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING
 

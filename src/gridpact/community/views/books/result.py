@@ -1,7 +1,5 @@
 """The year's VAT totals, result and trial balance. Documents count in the year of their date."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal

@@ -3,8 +3,6 @@
 A credit note states none, so it is neither on the document nor in the stored journal.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """A seller's statement of a month or a year: the invoices in its name, and their payments."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from dataclasses import dataclass

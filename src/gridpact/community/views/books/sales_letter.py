@@ -1,7 +1,5 @@
 """A seller's statement as a letter and as a CSV file."""
 
-from __future__ import annotations
-
 from datetime import date
 from itertools import groupby
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The list of the holders of cooperative shares, and the question about those who have left."""
 
-from __future__ import annotations
-
 from dataclasses import astuple, dataclass
 from datetime import date
 from typing import TYPE_CHECKING

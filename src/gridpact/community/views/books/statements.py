@@ -1,7 +1,5 @@
 """A member's account statement, and the annual statement of a producer."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from datetime import date

@@ -1,7 +1,5 @@
 """Tables of typed cells, written as text, CSV or XLSX."""
 
-from __future__ import annotations
-
 import csv
 import io
 from dataclasses import dataclass, replace

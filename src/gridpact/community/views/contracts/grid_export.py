@@ -3,8 +3,6 @@
 Source: [ELWG], § 70 (2), which lists what the grid operator must be told.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date, timedelta
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The amount that an offer would have saved a buyer, on its own and the plant's past readings."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The check for direct debits that a pending correction would pay back."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Corrections and manual rows that wait for a member's next document."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.community.billing.agreed_fees import get_configured_fees

@@ -1,7 +1,5 @@
 """The changes and the amounts that follow from billing some differences of invoiced periods."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from datetime import date

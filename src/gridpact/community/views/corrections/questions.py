@@ -1,7 +1,5 @@
 """The questions about the timeline: first days that are missing, and differences to invoices."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, Any, NamedTuple
 

@@ -4,8 +4,6 @@ Before version 0.4, `correct` left out ended days, and a manual row billed them.
 still bill them once. Every release has billed other corrections itself, so no row replaces those.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing.series import Series

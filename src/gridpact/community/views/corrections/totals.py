@@ -1,7 +1,5 @@
 """The totals of invoiced periods before and after a correction."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 

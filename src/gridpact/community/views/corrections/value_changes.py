@@ -1,7 +1,5 @@
 """The values behind differences to invoiced periods, in the words and units that people use."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 

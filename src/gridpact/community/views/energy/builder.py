@@ -1,7 +1,5 @@
 """Computation of the cache's stale days from the ledger."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from datetime import UTC, date, tzinfo

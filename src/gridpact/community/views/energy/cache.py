@@ -1,7 +1,5 @@
 """SQLite cache of the history. It is derived from the ledger, and may be deleted at any time."""
 
-from __future__ import annotations
-
 import sqlite3
 import zlib
 from collections.abc import Mapping, Sequence

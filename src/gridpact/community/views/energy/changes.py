@@ -1,7 +1,5 @@
 """Detection of the days that new blocks or settings have changed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 from sqlite3 import Connection

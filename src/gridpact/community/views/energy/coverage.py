@@ -3,8 +3,6 @@
 It depends only on the public sums, so neither quotes nor prices reveal what those withhold.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from itertools import chain, islice
 

@@ -1,7 +1,5 @@
 """A day's records on the ledger, including those that have left its state."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -9,7 +7,7 @@ from datetime import tzinfo
 from functools import cached_property
 from typing import NamedTuple
 
-from gridpact.core.codec import WireType, decode
+from gridpact.core.codec import Wire, decode
 from gridpact.core.model import BillLine
 from gridpact.ledger.days.types import (
     CommunityDay,
@@ -69,20 +67,28 @@ class DaySource:
         """Whether the members' readings and results have left the state."""
         return self.totals is not None and bool(self.totals.ended)
 
-    def read_by_member(self, namespace: str, wire_type: type[WireType]) -> dict[str, WireType]:
+    def read_by_member[WireType: Wire](
+        self, namespace: str, wire_type: type[WireType]
+    ) -> dict[str, WireType]:
         """Return the members' state entries of this day."""
         keys = {m: f"{namespace}/{m}/{self.market.market}/{self.day}" for m in self.memberships}
         return self._read(keys, wire_type)
 
-    def read_daily(self, namespace: str, wire_type: type[WireType]) -> dict[str, WireType]:
+    def read_daily[WireType: Wire](
+        self, namespace: str, wire_type: type[WireType]
+    ) -> dict[str, WireType]:
         """Return the members' daily bills or statements."""
         return self._read({m: f"{namespace}/{m}/{self.day}" for m in self.memberships}, wire_type)
 
-    def _read(self, keys: Mapping[str, str], wire_type: type[WireType]) -> dict[str, WireType]:
+    def _read[WireType: Wire](
+        self, keys: Mapping[str, str], wire_type: type[WireType]
+    ) -> dict[str, WireType]:
         values = ((member, self.view.get(key, wire_type)) for member, key in keys.items())
         return {member: value for member, value in values if value is not None}
 
-    def read_lines(self, namespace: str, member: str, wire_type: type[WireType]) -> list[WireType]:
+    def read_lines[WireType: Wire](
+        self, namespace: str, member: str, wire_type: type[WireType]
+    ) -> list[WireType]:
         """Return the lines of a member's daily bill, credit note or carbon statement."""
         documents = self.view.store.documents(f"{namespace}/{member}/{self.day}")
         return [decode(wire_type, document.data) for document in documents]

@@ -1,7 +1,5 @@
 """All members' energy and money in each slot of one day."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

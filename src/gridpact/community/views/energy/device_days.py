@@ -4,8 +4,6 @@ A market that bills files settles no slot until the day is over. Every home of t
 device, so its pages can show that settlement in advance. Nothing is billed from it.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, cast
 
 from gridpact.core.model import (

@@ -5,8 +5,6 @@ single slots from the period's total. Every such difference has to cover five ot
 else only members who have agreed.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 

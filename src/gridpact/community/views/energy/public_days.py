@@ -1,7 +1,5 @@
 """The public sums of settled days for agents and battery plans, which run without a history."""
 
-from __future__ import annotations
-
 from datetime import tzinfo
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A visitor can subtract what the page shows: one series from another, the chart f
 today's page from yesterday's. Therefore every such difference has to cover enough members too.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from gridpact.community.views.energy.day_table import (

@@ -1,14 +1,12 @@
 """Queries on the cache, which is first brought up to date with the ledger."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable, Hashable, Iterable
 from contextlib import AbstractContextManager, suppress
 from datetime import date
 from pathlib import Path
 from threading import RLock
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 from gridpact.community.billing.bill_items import get_day
 from gridpact.community.ledger.cache import read_stamp
@@ -28,7 +26,6 @@ if TYPE_CHECKING:
 
 RESULTS_MAX = 200
 """Number of query results in memory. All members' pages ask for the same public sums."""
-_Result = TypeVar("_Result")
 
 
 def read_office_terms(office: Office, people: Iterable[Person]) -> OfficeTerms:
@@ -81,17 +78,17 @@ class CacheReader:
         key = member, tuple(days), hourly
         return dict(self._run(lambda builder: {day: read(builder, day) for day in days}, key))
 
-    def _query(
-        self, first: date, last: date, select: Callable[[Builder], _Result], key: Hashable = None
-    ) -> _Result:
-        def work(builder: Builder) -> _Result:
+    def _query[Result](
+        self, first: date, last: date, select: Callable[[Builder], Result], key: Hashable = None
+    ) -> Result:
+        def work(builder: Builder) -> Result:
             for day in builder.list_stale_days(first, last):
                 builder.build_totals(day)
             return select(builder)
 
         return self._run(work, key)
 
-    def _run(self, work: Callable[[Builder], _Result], key: Hashable = None) -> _Result:
+    def _run[Result](self, work: Callable[[Builder], Result], key: Hashable = None) -> Result:
         """Run work on a current cache, which is replaced if it is outdated or unusable.
 
         Args:
@@ -103,25 +100,25 @@ class CacheReader:
                 with suppress(NotCachedError):
                     return self._read_cache(work, office, key)
                 return self._transact(work, office, self._ledger / CACHE)
-            except (ForeignCacheError, sqlite3.Error, OSError):
+            except ForeignCacheError, sqlite3.Error, OSError:
                 self.close()
             try:
                 delete_cache(self._ledger)
                 return self._transact(work, office, self._ledger / CACHE)
-            except (ForeignCacheError, sqlite3.Error, OSError):  # the disk is read-only or full
+            except ForeignCacheError, sqlite3.Error, OSError:  # the disk is read-only or full
                 self.close()
             return self._transact(work, office, None)
 
-    def _read_cache(
-        self, work: Callable[[Builder], _Result], office: OfficeTerms | None, key: Hashable
-    ) -> _Result:
+    def _read_cache[Result](
+        self, work: Callable[[Builder], Result], office: OfficeTerms | None, key: Hashable
+    ) -> Result:
         """Run work without opening the ledger, if nothing has changed since the last time."""
         stamp = read_stamp(self._ledger)
         is_current = stamp == self._followed_stamp and office is self._followed_office
         if self._db is None or stamp is None or not is_current:
             raise NotCachedError
         if key in self._results:
-            return cast("_Result", self._results[key])
+            return cast("Result", self._results[key])
         self._db.execute("BEGIN")
         with self._db:
             result = work(Builder(self._db, None, office))
@@ -131,9 +128,9 @@ class CacheReader:
             self._results[key] = result
         return result
 
-    def _transact(
-        self, work: Callable[[Builder], _Result], office: OfficeTerms | None, folder: Path | None
-    ) -> _Result:
+    def _transact[Result](
+        self, work: Callable[[Builder], Result], office: OfficeTerms | None, folder: Path | None
+    ) -> Result:
         if self._db is None:
             with self._read_ledger():  # the cache's folder must not precede a simulation's ledger
                 self._db, self._followed_office = cache.connect(folder), None

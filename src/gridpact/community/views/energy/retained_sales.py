@@ -4,8 +4,6 @@ The ledger records a sale only on the buyer's bill, and the buyer's saving depen
 VAT status. The invoices, which are retained anyway, state both.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, Any
 

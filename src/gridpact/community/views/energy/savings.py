@@ -1,7 +1,5 @@
 """A member's saving on the energy that it exchanges in the community, before any fees."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace

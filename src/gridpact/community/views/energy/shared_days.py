@@ -1,7 +1,5 @@
 """Results and slots of a day that is shared by a key or by contracts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date, timedelta
 from itertools import pairwise

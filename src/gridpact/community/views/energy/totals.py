@@ -1,7 +1,5 @@
 """A member's totals of a day, with the comparison prices that its savings need."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import date
@@ -171,7 +169,7 @@ def describe_terms(office: OfficeTerms | None, day: date) -> str:
 def _compute_gain_nano(lines: Iterable[BillLine], office: OfficeTerms, member: str) -> int:
     try:
         return gain_nano(list(lines), office.settings, office.vat[member], office.vat)
-    except (InputError, KeyError):  # no saving is claimed without the member's tax rate
+    except InputError, KeyError:  # no saving is claimed without the member's tax rate
         return 0
 
 

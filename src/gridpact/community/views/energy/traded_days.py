@@ -1,7 +1,5 @@
 """Results and slots of a day on which a market traded, whether real or simulated."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 import numpy as np

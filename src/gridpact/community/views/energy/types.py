@@ -1,7 +1,5 @@
 """The values that pages get from the history."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import date
 from enum import IntEnum

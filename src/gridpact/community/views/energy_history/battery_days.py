@@ -3,8 +3,6 @@
 A plan shows the demand that it expects, so it uses only what the member may see.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from gridpact.community.views.energy.types import Slot, SlotQuality

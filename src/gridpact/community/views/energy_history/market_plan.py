@@ -3,8 +3,6 @@
 A plan shows the demand that it expects, so it uses only the public sums and the member's own slots.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from itertools import islice

@@ -1,7 +1,5 @@
 """A member's last year of hourly readings, with the prices at which its energy was valued."""
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from datetime import date, timedelta
 from functools import partial

@@ -1,14 +1,12 @@
 """The history that pages read, kept current with the ledger."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable
 from contextlib import AbstractContextManager
 from datetime import date
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 from gridpact.community.views.energy import cache
 from gridpact.community.views.energy.builder import Builder
@@ -24,7 +22,6 @@ RECENT_DAYS = 21
 """Number of latest days whose slots are computed before a page asks for them."""
 WAITING_MEMBER_DAYS_MAX = 5000
 """Members times days that an optional part of a page may compute; this takes about two seconds."""
-_Result = TypeVar("_Result")
 
 
 class History(CacheReader):
@@ -146,12 +143,12 @@ class History(CacheReader):
             market = view.genesis.markets[0].market
             return not (is_real_market(view, market) or view.keys("membership/"))
 
-    def remember(self, key: Hashable, compute: Callable[[], _Result]) -> _Result:
+    def remember[Result](self, key: Hashable, compute: Callable[[], Result]) -> Result:
         """Return a result that depends only on the ledger, the office's terms and a key."""
         results = self._run(lambda _: self._results)  # A change replaces this dictionary.
         if key not in results:
             results[key] = compute()
-        return cast("_Result", results[key])
+        return cast("Result", results[key])
 
     def is_far_behind(self) -> bool:
         """Return whether the latest days lack so much that a page should not wait for them all."""

@@ -5,8 +5,6 @@ divide the surplus. A part depends only on the public sums, the taker's own slot
 takers, and so reveals nothing that the public sums withhold. Ours.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from statistics import median_low

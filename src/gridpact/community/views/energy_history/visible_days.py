@@ -1,7 +1,5 @@
 """Past days as one member may see them: the public sums, and its own slots."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Sequence
 from datetime import date, datetime, timedelta

@@ -1,7 +1,5 @@
 """How far a community's ledger is anchored on its parent chain, as of the latest contact."""
 
-from __future__ import annotations
-
 import shlex
 import time
 from dataclasses import dataclass, field
@@ -84,7 +82,7 @@ def read_contact(folder: Path, address: str) -> Contact:
     """Return the latest contact with this address. The file is only a cache."""
     try:
         contact = msgspec.json.decode((folder / CONTACT).read_bytes(), type=Contact)
-    except (OSError, msgspec.MsgspecError, UnicodeDecodeError):
+    except OSError, msgspec.MsgspecError, UnicodeDecodeError:
         return Contact(address)
     return contact if contact.address == address else Contact(address)
 

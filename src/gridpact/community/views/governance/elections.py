@@ -1,7 +1,5 @@
 """A real market's latest election with its reasons, and a member's own choices."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """The text of circulars and invitations, and one PDF with a letter for each recipient."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The office's news for its members."""
 
-from __future__ import annotations
-
 from datetime import date
 from pathlib import Path
 

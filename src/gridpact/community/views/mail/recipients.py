@@ -1,7 +1,5 @@
 """The members whom a mailing reaches, and the way in which each gets a circular."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 from typing import TYPE_CHECKING

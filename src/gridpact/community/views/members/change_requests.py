@@ -1,7 +1,5 @@
 """Members' change requests as pages read them, and the warnings that other actions give of them."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level

@@ -1,7 +1,5 @@
 """The obstacles to a member's erasure, and the progress of erasures."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, timedelta
 

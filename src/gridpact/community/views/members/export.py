@@ -1,7 +1,5 @@
 """Export of everything that a community stores about one member."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

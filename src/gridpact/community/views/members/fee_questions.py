@@ -1,7 +1,5 @@
 """The questions about fees: a billed fee with a new date or name, and groups that do not match."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date
 from itertools import product

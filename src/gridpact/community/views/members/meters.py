@@ -1,7 +1,5 @@
 """A member's metering points under readable names."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 

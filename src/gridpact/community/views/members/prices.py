@@ -1,7 +1,5 @@
 """The prices and fees that apply to one member today, with the changes that are announced."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple, get_args

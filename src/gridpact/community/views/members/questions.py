@@ -1,7 +1,5 @@
 """The questions about the member table: tariffs, prices, direct debits, columns and plants."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from decimal import Decimal
 from typing import TYPE_CHECKING

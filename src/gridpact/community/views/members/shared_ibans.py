@@ -1,7 +1,5 @@
 """The questions about members who have the same IBAN, as in a family or after a copied row."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

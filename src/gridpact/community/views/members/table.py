@@ -1,7 +1,5 @@
 """The member table as an XLSX or CSV file that can be read again without a change."""
 
-from __future__ import annotations
-
 import csv
 import io
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The columns of an uploaded member table, and the fields that a person can map them to."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The questions about member tables that have undone earlier changes."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING
 

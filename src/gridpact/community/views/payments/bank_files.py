@@ -1,7 +1,5 @@
 """Checks of written SEPA files: whether they may still go to the bank, and what it left out."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The community's invoices, payments and balances on one day, cached per database version."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import date, datetime, time
 from functools import cached_property

@@ -1,7 +1,5 @@
 """The state of each open amount."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING, Literal, NamedTuple, get_args
 

@@ -1,7 +1,5 @@
 """Select overdue invoices, and write, record and send their reminders."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from datetime import datetime, time, timedelta

@@ -1,7 +1,5 @@
 """The claim that a PDF makes to a partner, from its XML and from the JSON whose hash was issued."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Compare a community's invoice or credit note with the ledger proof embedded in it."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple

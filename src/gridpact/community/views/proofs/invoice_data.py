@@ -1,7 +1,5 @@
 """The amounts and days that the XML within an invoice or credit note states."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from decimal import Decimal

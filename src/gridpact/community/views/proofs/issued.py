@@ -4,8 +4,6 @@ For each issued document, the ledger has the total and the hash of its JSON. Not
 counts as confirmed, except the accounts that the partner has stated itself.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from enum import StrEnum
 from typing import TYPE_CHECKING, Literal, NamedTuple

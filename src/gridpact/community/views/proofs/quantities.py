@@ -1,7 +1,5 @@
 """Comparison of a document's kWh and kg with the lines of its proved bills."""
 
-from __future__ import annotations
-
 from collections import Counter
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple

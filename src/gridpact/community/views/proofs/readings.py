@@ -1,7 +1,5 @@
 """The parties that vouch for a document's readings, as far as the proofs in its PDF show it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from gridpact.community.billing.provenance import Days, count_days

@@ -1,7 +1,5 @@
 """Comparison of the persons that a document names with the hashes that the ledger has of them."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,10 +1,8 @@
 """The arithmetic within a document's XML, which ties each of its numbers to the others."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from decimal import Decimal
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from gridpact.ledger.kernel.proofs import ProofError
 
@@ -13,11 +11,10 @@ if TYPE_CHECKING:
 
     from gridpact.community.views.proofs.invoice_data import InvoiceData
 
-Key = TypeVar("Key")
 CENT = Decimal("0.01")
 
 
-def sum_by_key(pairs: Iterable[tuple[Key, Decimal]]) -> dict[Key, Decimal]:
+def sum_by_key[Key](pairs: Iterable[tuple[Key, Decimal]]) -> dict[Key, Decimal]:
     """Add up the values of each key, and omit sums of zero."""
     sums: dict[Key, Decimal] = defaultdict(Decimal)
     for key, value in pairs:

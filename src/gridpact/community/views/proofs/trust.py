@@ -1,7 +1,5 @@
 """Confirmation of a document's block by a partner's ledger, or by its public files."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime
 from typing import TYPE_CHECKING, Literal, NamedTuple
 

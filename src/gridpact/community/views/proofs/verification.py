@@ -1,7 +1,5 @@
 """Verification of an issued document against the office's own ledger."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from gridpact.community.billing.recipients import (

@@ -1,7 +1,5 @@
 """Completeness of readings, by day and metering point."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Mapping
 from datetime import date, timedelta, tzinfo

@@ -1,7 +1,5 @@
 """The state of metering points at the grid operator, beside the member table."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Questions about the grid operator's messages: totals that differ, and unknown kinds."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import timedelta
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """The saving that one issued document gives its buyer or its seller."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The prices that members would have without the community, by interval and by day."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import cache, partial
 from itertools import groupby

@@ -1,7 +1,5 @@
 """The one source of what members owe, have paid and have saved."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date, timedelta
 from fractions import Fraction

@@ -4,8 +4,6 @@ Such a day's mean price depends on its readings. A document keeps the mean that 
 so the one that bills new readings also states the change in worth of the energy billed before.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The figures of a money summary, and the sentences that name their comparison prices."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Members' carbon allowances, emissions and fines, as commands and pages show them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import TYPE_CHECKING, Literal, NamedTuple, cast

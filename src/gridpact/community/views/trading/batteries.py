@@ -1,7 +1,5 @@
 """Whether the market schedules a member's battery, or the battery plans for itself."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.community.members.battery_plans import find_planned_battery

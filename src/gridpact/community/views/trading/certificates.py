@@ -1,7 +1,5 @@
 """A member's green certificates: holdings, trades, the matched share of a month, and its proof."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date, datetime, time, timedelta
 from typing import NamedTuple
@@ -193,7 +191,7 @@ def read_plant_yield(
             registers = (register.certified_wh for register in measured.registers)
             slots_wh = list(map(sum, zip(*registers, strict=True)))
             certified_wh += sum(slots_wh)
-            sold_wh += sum(map(min, slots_wh, measured.sold_wh))
+            sold_wh += sum(map(min, slots_wh, measured.sold_wh, strict=False))
     return PlantYield(
         plant.terms.technology, certified_wh, sold_wh if account.scheme.with_trades else 0
     )

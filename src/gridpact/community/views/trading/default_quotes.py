@@ -1,7 +1,5 @@
 """The check whether default quotes shut out a member whose supplier has good prices."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, datetime, time, timedelta
 from functools import cached_property
@@ -58,7 +56,7 @@ class DefaultQuotes:
             entered = read_supplier_prices(office.folder)[person.id] if prices is None else prices
             try:
                 record = build_record(office.settings, terms, person, entered, self._first_day)
-            except (InputError, ValueError):  # Such prices cannot be signed, and so never apply.
+            except InputError, ValueError:  # Such prices cannot be signed, and so never apply.
                 return []
         elif prices is None:
             record = read_record(office.view, person.id)

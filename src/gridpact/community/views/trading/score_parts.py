@@ -1,7 +1,5 @@
 """The components of a member's scores, with their weights and an explanation of each."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """A member's standing in a market with scores: its score, contracts, damages and fines."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from datetime import date

@@ -4,8 +4,6 @@ Source: [SUN23], 3.2. Ours: all formulas and constants, as our copy lacks them, 
 hashes that a ticket may cost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from hashlib import sha256
 from typing import Annotated

@@ -1,7 +1,5 @@
 """The committee that the agents elect, and the supervisors within it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The messages that EA-DPoS adds to PBFT."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec

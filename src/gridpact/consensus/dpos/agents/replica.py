@@ -1,7 +1,5 @@
 """An EA-DPoS replica, which runs hardened DPoS in a committee that agents elect."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Any, cast
 

@@ -5,8 +5,6 @@ but not the vote. Otherwise an attacker could delay messages to expel correct de
 Byzantine ones held a quorum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Annotated
 

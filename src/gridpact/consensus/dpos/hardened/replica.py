@@ -1,7 +1,5 @@
 """A DPoS delegate in the `hardened` profile, which runs PBFT with a proposer queue."""
 
-from __future__ import annotations
-
 from typing import cast
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Messages of classic DPoS. Each block refers to its parent, so the blocks form a tree."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Annotated
 

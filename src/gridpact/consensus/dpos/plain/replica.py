@@ -3,8 +3,6 @@
 Source: [WANG24], 4.2, and [SUN23], 3.2, which both use DPoS as a baseline. The details are ours.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Voting committee: the smallest subset that tolerates as many Byzantine faults as the full set."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.consensus.pbft.improved.messages import Turn, read_turn

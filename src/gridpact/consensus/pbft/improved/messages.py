@@ -1,7 +1,5 @@
 """The messages that improved PBFT adds to PBFT."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec
@@ -42,5 +40,5 @@ def read_turn(notes: bytes) -> Turn | None:
     """Decode the notes of a change; return None if they are malformed."""
     try:
         return _decode_turn(notes)
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+    except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
         return None

@@ -5,8 +5,6 @@ reserve. Ours: the rules. A member that attests every checkpoint keeps its seat,
 leaders omit its attestations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 
 BFT_VALIDATORS_MIN = 4

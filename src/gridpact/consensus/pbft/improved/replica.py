@@ -1,7 +1,5 @@
 """A replica of improved PBFT, which runs PBFT in a committee that rotates at checkpoints."""
 
-from __future__ import annotations
-
 from gridpact.consensus.pbft.improved.committee import Group
 from gridpact.consensus.pbft.improved.messages import Present
 from gridpact.consensus.pbft.improved.rotation import Turns

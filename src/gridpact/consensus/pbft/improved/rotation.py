@@ -5,8 +5,6 @@ a block. All replicas derive the same points from it, so a leader can omit an at
 forge one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import cast
 

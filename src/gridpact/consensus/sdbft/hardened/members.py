@@ -1,7 +1,5 @@
 """Membership of hardened SDBFT: majority quorums, and a leader that rotates with every block."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from gridpact.consensus.pbft.members import Members

@@ -1,7 +1,5 @@
 """The messages that hardened SDBFT adds to PBFT."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

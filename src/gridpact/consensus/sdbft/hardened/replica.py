@@ -3,8 +3,6 @@
 `PROTOCOL.md` in this folder describes the differences and why they require synchrony.
 """
 
-from __future__ import annotations
-
 from gridpact.consensus.pbft.messages import Prepare
 from gridpact.consensus.pbft.replica import PbftReplica, Receivers
 from gridpact.consensus.pbft.state import WINDOW

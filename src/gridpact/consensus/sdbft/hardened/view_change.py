@@ -5,8 +5,6 @@ the certificate to all. When a delegate sends `Commit`, no correct one can there
 than delta earlier. The prepared certificate reaches all of them before they send `ViewChange`.
 """
 
-from __future__ import annotations
-
 from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.state import State
 from gridpact.consensus.pbft.view_change import ViewChanger

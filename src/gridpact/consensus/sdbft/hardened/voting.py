@@ -6,8 +6,6 @@ that voted for a conflicting block, and each would hear of the other within delt
 without a conflict, no correct delegate can vote for another block in this view.
 """
 
-from __future__ import annotations
-
 from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.messages import Commit, Prepare, digest_of
 from gridpact.consensus.pbft.records import Locked

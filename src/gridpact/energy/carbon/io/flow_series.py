@@ -4,8 +4,6 @@ Carbon intensities are filled in as snapshots are read: from factors per source 
 from the time series of import intensity.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING

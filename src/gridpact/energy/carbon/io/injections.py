@@ -4,8 +4,6 @@ The columns are `start`, `bus` and `load_mw`, and optionally `load_mvar` and `ge
 without a row in a snapshot has no load. A snapshot with a faulty power is skipped.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import dataclass

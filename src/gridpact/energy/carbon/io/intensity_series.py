@@ -4,8 +4,6 @@ It reads a station's file, a national series such as the CSV and JSON files of E
 `start,mg_per_kwh`. A missing or faulty row leaves a gap, which is never interpolated.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from fractions import Fraction

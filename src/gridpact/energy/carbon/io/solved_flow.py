@@ -1,11 +1,10 @@
 """Reader for one solved flow in a JSON file or a dictionary; see `docs/reference/carbon.md`."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 from gridpact.core.model.carbon import FlowToTrace
 from gridpact.energy.carbon import Store, check_flow
@@ -20,9 +19,6 @@ from gridpact.energy.tables.columns import resembles
 from gridpact.energy.tables.data_frames import is_frame
 from gridpact.energy.tables.header import compact_name
 from gridpact.energy.tables.toml_table import Findings, TableReader
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 FORMAT = "gridpact-solved-flow-1"
 _COLUMNS = {

@@ -5,8 +5,6 @@ first, then the powers of each snapshot in the same order. `docs/reference/carbo
 keys.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from dataclasses import dataclass

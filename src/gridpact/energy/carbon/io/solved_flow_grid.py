@@ -4,8 +4,6 @@ The flow through closed switches is undetermined, so a busbar is one node for tr
 the power flow. The node has the id of the busbar's first bus.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

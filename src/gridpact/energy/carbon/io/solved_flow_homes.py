@@ -5,8 +5,6 @@ Generation, storage and load connect to the household's node. Self-consumption t
 from proportional sharing: the household consumes the mix of all power that enters its node.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

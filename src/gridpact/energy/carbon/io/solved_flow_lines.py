@@ -4,8 +4,6 @@ The first line lists the elements as in a single-snapshot file, but without powe
 line is a snapshot with its start time and the powers in element order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

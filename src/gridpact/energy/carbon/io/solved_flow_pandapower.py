@@ -6,8 +6,6 @@ network is edited, so they are checked against its present set points, switches 
 Source: pandapower's documentation of its elements' result tables, release 3.5.
 """
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING, NamedTuple
 

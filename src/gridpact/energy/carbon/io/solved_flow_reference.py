@@ -1,7 +1,5 @@
 """Loading of tracing input from files or memory: a solved flow, or a network with its loads."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

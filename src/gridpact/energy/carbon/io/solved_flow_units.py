@@ -1,7 +1,5 @@
 """The generators and storage units of a network as sources of their own, each with its factor."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -5,8 +5,6 @@ it relies on secret masks. Our residual check substitutes the result into the eq
 about as much as reading the result and needs only one provider.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -13,8 +13,6 @@ a P : b : c / P of each. `docs/explanation/outsourcing.md` lists all that a prov
 Source: [SUN23], section 4.2.2-4.2.3, eq. (23)-(36), reconstructed, as our copy lacks the formulas.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

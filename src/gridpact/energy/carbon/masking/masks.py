@@ -15,8 +15,6 @@ Ours: the offset has full rank. The paper's "random vector" could also mean a ra
 u v^T, which the provider can detect in B' and remove if L is sparse.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

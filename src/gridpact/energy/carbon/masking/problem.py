@@ -5,8 +5,6 @@ These are the (n + m) equations of [SUN23], with a virtual node in every branch.
 audited too.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The computations of an honest provider on masked data, and their unmasked counterparts."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -36,7 +34,7 @@ def solve_masked(task: MaskedProblem) -> FloatArray:
             solved: FloatArray = np.linalg.solve(task.matrix.toarray(), task.right)
         else:
             solved = splu(task.matrix).solve(task.right)
-    except (RuntimeError, np.linalg.LinAlgError):
+    except RuntimeError, np.linalg.LinAlgError:
         message = f"of {nodes} rows is singular; give a non-singular matrix"
         raise InputError([Wrong("matrix", message)]) from None
     return solved

@@ -1,7 +1,5 @@
 """The estimate of each station's load and generation in one island, from the meters there are."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The operator's files and factors, read together for the tracing of its stations."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING

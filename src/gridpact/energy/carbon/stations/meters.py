@@ -1,7 +1,5 @@
 """The operator's meters as signed powers, read by the common meter reader."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -216,14 +214,14 @@ def _list_wrong_signs(region: Region, meters: Meters) -> Iterator[str]:
         name, flip = shown(station.name), format_setting(station.name, "export")
         if station.is_plant:
             drawing = (power > STANDBY_SHARE * (station.solar_w or peak_import_w)).sum()
-            if drawing > max(SPIKES_MAX, (power < 0.0).sum()):
+            if drawing > max(SPIKES_MAX, np.count_nonzero(power < 0.0)):
                 yield (
                     f"the plant {name} draws up to {power.max() / W_PER_KW:,.1f} kW; if its "
                     f"feed-in is positive, add {flip}, and if it does consume, give its annual_mwh"
                 )
         elif station.mean_w and not station.technology:
             feeding = (-power > SUN_MAX * station.solar_w).sum()
-            if feeding > max(SPIKES_MAX, (power > 0.0).sum()):
+            if feeding > max(SPIKES_MAX, np.count_nonzero(power > 0.0)):
                 yield (
                     f"{name} mostly feeds in, more than its pv_kw explains; if its consumption is "
                     f"negative, add {flip}, and otherwise give its technology"

@@ -1,7 +1,5 @@
 """The operator's table of stations, checked against its network."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Tracing of a region's stations in chunks of slots. A bad slot stays empty, with its cause."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 

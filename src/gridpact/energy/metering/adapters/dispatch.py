@@ -1,10 +1,8 @@
 """Entry point that recognises a meter file by its first bytes and opens it with its adapter."""
 
-from __future__ import annotations
-
 import codecs
 import re
-from itertools import islice
+from itertools import batched
 from typing import TYPE_CHECKING
 
 from gridpact.energy.metering.adapters import green_button, home_assistant, nem12
@@ -76,7 +74,7 @@ def _build_frame(name: str, rows: Iterator[list[str]]) -> pl.DataFrame:
     check_limit(name, len(header), COLUMNS_MAX, "columns")
     schema = dict.fromkeys(number_repeats(header), pl.String)
     batches, cells = [pl.DataFrame(schema=schema)], 0
-    while batch := list(islice(rows, _BATCH_CELLS // len(header))):
+    for batch in batched(rows, _BATCH_CELLS // len(header)):
         cells += len(batch) * len(header)
         check_limit(name, cells, CELLS_MAX, "cells or more")
         batches.append(pl.DataFrame(batch, schema=schema, orient="row"))

@@ -5,8 +5,6 @@ columns `POINT import`, `POINT allocated`, `POINT export` and `POINT surplus`, a
 such as `POINT import quality` after each.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem

@@ -4,8 +4,6 @@ A usage point has meter readings. Each meter reading has a reading type, which g
 direction, and interval blocks, which hold the values.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple

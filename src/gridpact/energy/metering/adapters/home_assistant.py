@@ -1,7 +1,5 @@
 """Home Assistant's two downloads, rearranged into one column per entity."""
 
-from __future__ import annotations
-
 import csv
 import re
 from bisect import bisect_right

@@ -4,8 +4,6 @@ A 200 record opens a channel, each 300 record holds one day of it, and 400 recor
 of ranges of that day's intervals.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 from datetime import datetime, timedelta, timezone

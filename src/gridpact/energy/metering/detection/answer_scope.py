@@ -1,7 +1,5 @@
 """Settings such as `pv.csv:unit=w`, which keep an answer about one file from changing others."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Detection of a table whose columns are the circuits of one home, and not several households."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,9 +1,8 @@
 """Channels, the candidate series of a table, with the numerical evidence about each."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import batched
 from typing import TYPE_CHECKING, Literal
 
 import numpy as np
@@ -170,8 +169,7 @@ def _parse_floats(
 ) -> Iterator[tuple[str, FloatArray]]:
     """Parse columns approximately, many in one call; cells without a number become NaN."""
     width = BLOCK_CELLS // (len(axis.rows) + 1) + 1
-    for first in range(0, len(columns), width):
-        names = columns[first : first + width]
+    for names in batched(columns, width):
         texts, codes = split_distinct(concatenate([axis.data.columns[name] for name in names]))
         numbers, _ = fixed_point.parse(texts.str.strip_chars_end("kKwWhH "), decimal)
         floats = (numbers.cast(float).to_numpy() / float(fixed_point.ONE)).round(9)

@@ -1,7 +1,5 @@
 """Format detection for tables with a row for each day and a column for each interval."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Detection of how a file's local timestamps pass the daylight-saving changes."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING

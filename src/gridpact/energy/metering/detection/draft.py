@@ -1,7 +1,5 @@
 """The draft of a format profile: all that detection finds in a table, with the rest left open."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections import Counter

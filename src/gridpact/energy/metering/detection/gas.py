@@ -1,7 +1,5 @@
 """Signs of gas in a file of Octopus Energy, which has the same headings as for electricity."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import polars as pl

@@ -1,7 +1,5 @@
 """Grouping of meter files into copies, consecutive parts of one table, and separate households."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import defaultdict

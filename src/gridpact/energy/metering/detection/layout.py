@@ -1,7 +1,5 @@
 """Classification of a table's columns into values, and keys that identify or qualify a row."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, get_args

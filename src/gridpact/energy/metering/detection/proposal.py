@@ -1,7 +1,5 @@
 """Proposal of a format profile for a table that no known profile fits."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Questions that detection raises when a file lacks the evidence for a decision."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem

@@ -1,7 +1,5 @@
 """Detection of redundant channels, such as sums, whose energy would otherwise count twice."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import permutations, product
 from typing import TYPE_CHECKING

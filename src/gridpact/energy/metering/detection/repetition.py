@@ -4,8 +4,6 @@ Reading them as one table avoids the fixed cost of each file and column, and giv
 evidence of all days.
 """
 
-from __future__ import annotations
-
 import re
 from statistics import median
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Assignment of an owner and a role to each channel, so that all energy counts exactly once."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ The rules for households do not apply. A station may be called `PV Nord` or `Gas
 transformer's column is the sum of the others, and no size suggests a unit.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import replace

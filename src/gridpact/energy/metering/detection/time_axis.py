@@ -1,7 +1,5 @@
 """Detection of a table's time columns, interval, time zone, and start or end labels."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Detection of each channel's unit, from its name or from the size of a household's energy."""
 
-from __future__ import annotations
-
 import re
 from statistics import median
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Words in the names of columns and files: direction, unit, tariff, quality and owner."""
 
-from __future__ import annotations
-
 import re
 from functools import cache, cached_property, lru_cache
 from typing import Literal

@@ -1,7 +1,5 @@
 """Merging of grid operators' messages into series, in which the newest version of a value wins."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date, datetime
 from itertools import accumulate

@@ -1,7 +1,5 @@
 """Austria's ebUtilities messages, of which ConsumptionRecord has a metering point's readings."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The content of a file with messages: what is billed, what is recorded and what is set aside."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum, auto
 from typing import TYPE_CHECKING, Literal, NamedTuple

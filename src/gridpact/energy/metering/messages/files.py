@@ -1,7 +1,5 @@
 """Recognition and unpacking of the files that hold grid operators' messages."""
 
-from __future__ import annotations
-
 import codecs
 import gzip
 import re
@@ -43,7 +41,7 @@ def is_message_file(path: Path) -> bool:
     return any(_XML.match(head) or _EDIFACT.match(head) for head in _read_heads(path))
 
 
-def _read_heads(path: Path) -> Generator[bytes, None, None]:
+def _read_heads(path: Path) -> Generator[bytes]:
     """Yield the first bytes of a file, or of the first files in an archive."""
     # The reader of tables reports why a file cannot be opened.
     with suppress(*_UNPACK_ERRORS), closing(_open_parts(path)) as parts:
@@ -95,7 +93,7 @@ def _read_items(path: Path) -> Iterator[Item]:
         raise MessageError(text) from error
 
 
-def _read_parts(path: Path) -> Generator[bytes, None, None]:
+def _read_parts(path: Path) -> Generator[bytes]:
     """Yield the unpacked messages of a file, and stop unpacking at the limits."""
     with closing(_open_parts(path, checks_size=True)) as parts:
         for stream in parts:
@@ -134,9 +132,7 @@ def _parse(data: bytes) -> Iterator[Item]:
         yield Remark(Cause.UNKNOWN, text)
 
 
-def _open_parts(
-    path: Path, *, checks_size: bool = False
-) -> Generator[IO[bytes] | gzip.GzipFile, None, None]:
+def _open_parts(path: Path, *, checks_size: bool = False) -> Generator[IO[bytes] | gzip.GzipFile]:
     """Yield the file's content as streams. Archives within archives are not unpacked."""
     with path.open("rb") as file:
         magic = file.read(4)

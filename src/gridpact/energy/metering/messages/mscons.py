@@ -1,7 +1,5 @@
 """Germany's EDIFACT MSCONS, as in the EDI@Energy message guide 2.4c and its handbook 3.1f."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import defaultdict

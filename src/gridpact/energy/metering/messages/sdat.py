@@ -1,7 +1,5 @@
 """Switzerland's SDAT-CH documents, of which E66 has the readings and E31 their sums."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.translation import Message

@@ -1,12 +1,10 @@
 """The common shape of grid operators' messages, and the parsing of their values."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 from decimal import Decimal
 from functools import lru_cache
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -22,7 +20,6 @@ if TYPE_CHECKING:
 
     from gridpact.core.quantize import IntArray
 
-Meaning = TypeVar("Meaning")
 INTERVALS_S = {900, 1800, 3600}
 _NUMBER = re.compile(r"[0-9]{1,12}(\.[0-9]{1,20})?")
 _YEAR_2100_S = 4_102_444_800
@@ -123,7 +120,7 @@ def reject_value(field: str, text: str) -> MessageError:
     )
 
 
-def look_up(field: str, code: str, meanings: Mapping[str, Meaning]) -> Meaning:
+def look_up[Meaning](field: str, code: str, meanings: Mapping[str, Meaning]) -> Meaning:
     """Return the meaning of a code, and reject an unknown one."""
     if code not in meanings:
         raise reject_value(field, code)

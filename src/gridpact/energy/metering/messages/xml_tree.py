@@ -1,7 +1,5 @@
 """Parsing of XML messages, with limits and without entities."""
 
-from __future__ import annotations
-
 from xml.etree.ElementTree import Element, TreeBuilder
 from xml.parsers import expat
 

@@ -1,7 +1,5 @@
 """The variants of the demo: the whole village, and a part of it for each paper's market."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.demo_guard import DEMO

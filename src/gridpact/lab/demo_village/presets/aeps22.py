@@ -1,7 +1,5 @@
 """The demo of AEPS22."""
 
-from __future__ import annotations
-
 from gridpact.core.text.translation import Message
 from gridpact.lab.demo_village.presets.preset import BATTERY, HomeRole, Preset
 

@@ -1,7 +1,5 @@
 """The plain demo: the whole village."""
 
-from __future__ import annotations
-
 from gridpact.lab.demo_village.fuel_plants import FuelPlant
 from gridpact.lab.demo_village.presets.preset import BATTERY, Preset
 

@@ -1,7 +1,5 @@
 """The description of one variant of the demo."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The demo of WANG24."""
 
-from __future__ import annotations
-
 from gridpact.core.text.translation import Message
 from gridpact.lab.demo_village.fuel_plants import FuelPlant
 from gridpact.lab.demo_village.presets.preset import HomeRole, Preset

@@ -1,7 +1,5 @@
 """The demo of XIONG23."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from gridpact.core.text.translation import Message

@@ -1,7 +1,5 @@
 """The checks at the end of a rehearsal."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The organisations of a rehearsal. Each runs `gridpact` commands and a node on its own host."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -5,8 +5,6 @@ product. Fees and tax statuses come from the rehearsal's script, not from the le
 It covers members who take part from the first trading day, and do not leave.
 """
 
-from __future__ import annotations
-
 import calendar
 import json
 from collections import Counter

@@ -4,8 +4,6 @@ Like `slots`, this follows the manual and uses neither the ledger's code nor its
 hourly auction that bills the grid operator's files, without changes of membership.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ namespace has a name: each is held by a process that ends when its pipe closes. 
 behind, however the program ends.
 """
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Collection, Sequence
 

@@ -1,7 +1,5 @@
 """The office of a rehearsal: it founds the market, and runs commands in its folder."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import time

@@ -1,7 +1,5 @@
 """The grid operator's files of a rehearsal, the witness's confirmations, and releases."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from datetime import date
 from pathlib import Path

@@ -4,8 +4,6 @@ Usage: `python -m gridpact.lab.faults.rehearsal.receipts FILE COMMAND...`. The d
 agents and the office's commands all wait for their receipts in `RemoteEngine.receipts`.
 """
 
-from __future__ import annotations
-
 import os
 import runpy
 import sys

@@ -1,7 +1,5 @@
 """A validator that is restored from an older copy of its folder, as in `runbook.md`."""
 
-from __future__ import annotations
-
 import shutil
 
 from gridpact.lab.faults.rehearsal.consortium import Consortium, RehearsalError

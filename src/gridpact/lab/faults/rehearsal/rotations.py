@@ -1,7 +1,5 @@
 """The rotation of each kind of key, by the commands of `keys.md`."""
 
-from __future__ import annotations
-
 import tomllib
 from pathlib import Path
 

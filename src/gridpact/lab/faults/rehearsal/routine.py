@@ -1,7 +1,5 @@
 """The office's routine in a rehearsal: imports, a change of fees, and each month's closing."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from random import Random

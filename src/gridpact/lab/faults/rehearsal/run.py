@@ -1,7 +1,5 @@
 """Runs a rehearsal from the founding to the last invoice, and checks its ledgers and documents."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing

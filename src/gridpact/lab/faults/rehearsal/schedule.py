@@ -1,7 +1,5 @@
 """The seeded faults of a rehearsal, with its rotations of keys and rollbacks."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 from random import Random

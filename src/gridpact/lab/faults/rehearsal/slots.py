@@ -5,20 +5,17 @@ It checks the ledger's results, so it must import nothing from gridpact. Sources
 preferences or own prices, and with a participation factor of 100 %.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from hashlib import sha256
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 BUY, SELL = 0, 1
 SIDES = (BUY, SELL)
 Readings = Mapping[str, tuple[int, int]]
 """Import and export in Wh, by member; `BUY` and `SELL` index the pair."""
 _LOT_TAG = b"gridpact/muda/v1"
-_Key = TypeVar("_Key", str, int)
 
 
 class Order(NamedTuple):
@@ -62,7 +59,7 @@ class Settlement:
         return any(item.part == "traded" for item in self.energy_wh)
 
 
-def split_pro_rata(total: int, weights: Mapping[_Key, int]) -> dict[_Key, int]:
+def split_pro_rata[Key: (str, int)](total: int, weights: Mapping[Key, int]) -> dict[Key, int]:
     """Split a total by largest remainder; equal remainders go in the order of the keys."""
     divisor = sum(weights.values()) or 1
     parts = {key: total * weight // divisor for key, weight in weights.items()}

@@ -1,7 +1,5 @@
 """The loss of the office's computer, and the steps of `office-loss.md` that follow it."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 

@@ -1,7 +1,5 @@
 """The accepted transactions of a ledger, decoded, without any of the ledger's state."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from gridpact.core.codec import decode

@@ -1,7 +1,5 @@
 """The seeded members of a rehearsal, their readings, and the files that the office receives."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Simulated child chains. They receive nothing from the parent chain, so they run before it."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Mutants of two-level anchoring with one bug each, which the checkers must detect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

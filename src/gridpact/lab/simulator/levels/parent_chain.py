@@ -5,8 +5,6 @@ anchors with the production code. Nonces are not enforced here: anchors arrive l
 out of order, so the rule itself must reject the invalid ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

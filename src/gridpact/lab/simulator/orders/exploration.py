@@ -1,7 +1,5 @@
 """Parallel model checking of a protocol from all of its start states."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import as_completed
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 The fingerprint is protocol-agnostic: it covers all attributes except keys, caches and methods.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from enum import Enum
 from functools import cache

@@ -1,16 +1,13 @@
 """Transition system of a replica group: global states, enabled events and successors."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from gridpact.consensus.protocol import ConsensusProtocol
 from gridpact.consensus.state_machine import Event, Propose, Received, TimerFired
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.orders.steps import STOPPED, Step, Steps
 
-Item = TypeVar("Item")
 Timers = tuple[tuple[str, int], ...]
 """Running timers as (name, remaining time units), sorted by name."""
 TIME = -1
@@ -232,7 +229,7 @@ class Group:
             )
 
 
-def _put(items: tuple[Item, ...], index: int, item: Item) -> tuple[Item, ...]:
+def _put[Item](items: tuple[Item, ...], index: int, item: Item) -> tuple[Item, ...]:
     return (*items[:index], item, *items[index + 1 :])
 
 

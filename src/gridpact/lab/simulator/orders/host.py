@@ -1,7 +1,5 @@
 """A replica host for model checking that applies effects instantly, with writes that never fail."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from hashlib import blake2b, sha256
 from typing import Any

@@ -1,7 +1,5 @@
 """Liveness check: a group must commit a new block once faults stop."""
 
-from __future__ import annotations
-
 from gridpact.consensus.state_machine import Overdue
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.orders.group import Group, Moment

@@ -1,7 +1,5 @@
 """Protocol mutants with one bug each, which some interleaving must expose."""
 
-from __future__ import annotations
-
 from copy import copy
 from dataclasses import dataclass
 from typing import cast

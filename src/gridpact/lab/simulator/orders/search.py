@@ -1,7 +1,5 @@
 """Breadth-first search over all interleavings from a start state, up to a depth."""
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Iterator
 from dataclasses import dataclass

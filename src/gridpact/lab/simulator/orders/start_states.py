@@ -4,8 +4,6 @@ Replicas are named `a`, `b`, `c` and so on, and `a` is the first leader. If `a` 
 Byzantine: each twin follows the protocol on its own, so together they equivocate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from hashlib import sha256

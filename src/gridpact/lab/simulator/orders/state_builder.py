@@ -1,7 +1,5 @@
 """Scripts a group step by step into a start state for model checking."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from gridpact.consensus.state_machine import Event, Propose, Received, TimerFired

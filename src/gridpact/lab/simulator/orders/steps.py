@@ -4,8 +4,6 @@ A replica's step depends only on its own state and the event. One computed step 
 every group state that contains this replica state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple

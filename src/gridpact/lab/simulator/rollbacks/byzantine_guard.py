@@ -1,7 +1,5 @@
 """A Byzantine guard that misreports the other validators' signatures."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from gridpact.consensus.frames import build_signed_bytes

@@ -1,7 +1,5 @@
 """Invariants of the signing guard, checked from the traffic and without the guard's own readers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection
 from typing import Any

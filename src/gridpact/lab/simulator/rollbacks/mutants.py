@@ -1,7 +1,5 @@
 """Mutants of the signing guard with one bug each, which `RollbackTrial` must detect."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A run in which one validator is rolled back, one is Byzantine, and finally all are killed."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import partial

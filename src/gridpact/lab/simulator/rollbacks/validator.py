@@ -1,7 +1,5 @@
 """A simulated validator: a replica behind the signing guard, with the guard's files."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any

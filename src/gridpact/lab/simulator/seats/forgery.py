@@ -1,7 +1,5 @@
 """Removed validators that turn Byzantine and pool their keys to forge commits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """The scripted ledger that changes the validators of any protocol during a run."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace

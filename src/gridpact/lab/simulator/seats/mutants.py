@@ -1,7 +1,5 @@
 """Mutants of reconfiguration with one bug each, which `SeatsTrial` must detect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import cast

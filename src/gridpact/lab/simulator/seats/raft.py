@@ -1,7 +1,5 @@
 """Raft with a ledger that changes its validators: learners, joint consensus and seat gossip."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 from functools import cached_property

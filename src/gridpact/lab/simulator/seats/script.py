@@ -1,7 +1,5 @@
 """The admissions, removals and key rotations of one run, each committed by a command."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import cached_property

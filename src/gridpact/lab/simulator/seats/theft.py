@@ -1,7 +1,5 @@
 """A thief who has every retired signing key, and the validators' connections as well."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """A run in which validators join, leave and rotate keys under faults, and its invariants."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from functools import cache
 from random import Random

@@ -1,7 +1,5 @@
 """A simulated validator: the application and the connections around a PBFT replica."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from typing import Any
 

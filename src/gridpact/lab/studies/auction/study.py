@@ -1,7 +1,5 @@
 """Auction study: the gains of [WANG24], 4.1, over a year, and the payoff of shading quotes."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

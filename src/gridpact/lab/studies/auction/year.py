@@ -1,7 +1,5 @@
 """A year of three buyers and four sellers, cleared hourly by the production auction code."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

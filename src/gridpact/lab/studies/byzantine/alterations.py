@@ -4,8 +4,6 @@ Every `with_` function returns a result that a Byzantine leader could really sen
 determines whether the other delegates accept it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

@@ -1,7 +1,5 @@
 """The attacks of the weighted-Raft study, run against PBFT with the same members and weights."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 

@@ -3,8 +3,6 @@
 Source: [AEPS22], section 3.3, cases 1 and 2. Ours: further manipulations by the leader.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from gridpact.core.codec import encode

@@ -1,7 +1,5 @@
 """Claims of [AEPS22] about its consensus protocol, compared with our results."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from gridpact.lab.studies.byzantine.cases import (

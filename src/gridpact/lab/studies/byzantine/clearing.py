@@ -4,8 +4,6 @@ Source: [AEPS22], sections 2.2 and 3.3. Our copy does not say how the others ver
 Ours: they check a proof, which any optimal plan passes. The other reading is to solve again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 

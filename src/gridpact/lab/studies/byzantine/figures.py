@@ -1,7 +1,5 @@
 """Plots of the Byzantine-delegate study."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import msgspec

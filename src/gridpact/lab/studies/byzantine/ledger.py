@@ -1,7 +1,5 @@
 """Clearings of one hour on a real ledger, under the rules of `markets/microgrid/bargaining.py`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Hosts create and verify signatures sequentially, so latency grows with the messa
 on real machines. Links have unlimited bandwidth.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

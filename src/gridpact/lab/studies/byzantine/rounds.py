@@ -3,8 +3,6 @@
 Source: [AEPS22], section 3.3 and figure 5: microgrids 2 to 4 are delegates, microgrid 1 is not.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from math import inf

@@ -3,8 +3,6 @@
 All seeds are fixed, so every run gives the same numbers.
 """
 
-from __future__ import annotations
-
 from gridpact.core.codec import encode
 from gridpact.lab.studies.byzantine.alterations import with_chosen_plans
 from gridpact.lab.studies.byzantine.attacks import attack_pbft

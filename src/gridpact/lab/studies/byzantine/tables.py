@@ -1,7 +1,5 @@
 """Tables of the Byzantine-delegate study."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from gridpact.lab.studies.busy_hosts import CHECK_US, SIGN_US

@@ -4,8 +4,6 @@ Source: [SUN23], 3.2, which simulates no election. Ours: the formulas, and that 
 seats. The replicas run the production code, and the study supplies their carbon results.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import cast
 

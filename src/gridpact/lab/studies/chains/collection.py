@@ -7,8 +7,6 @@ packet is modelled as a delayed one, because the kernel would retransmit it.
 Source: [SUN23], 3.1, which prefers UDP because it sets up no connection and has short headers.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 import tempfile

@@ -8,8 +8,6 @@ are simulated; execution time is measured.
 Source: [SUN23], 3.1 and 3.2, which argue without measurements.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import asdict, dataclass

@@ -1,7 +1,5 @@
 """Days of a neighbourhood, traded and settled under the ledger's rules, with costs by group."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path

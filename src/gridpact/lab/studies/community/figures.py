@@ -1,7 +1,5 @@
 """Plots of the community study, with their captions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from gridpact.core.units import MICRO_PER_CURRENCY

@@ -1,7 +1,5 @@
 """Scenarios of the study: neighbourhoods whose households are sampled from measured profiles."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import date
 from importlib import resources

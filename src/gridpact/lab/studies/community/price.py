@@ -1,7 +1,5 @@
 """Drift of the suggested price over many gates, and spreading of requests by random intervals."""
 
-from __future__ import annotations
-
 from random import Random
 
 import msgspec

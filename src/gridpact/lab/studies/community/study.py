@@ -1,7 +1,5 @@
 """The study of a community that trades by requests: claims of [CESDT23], section 4.2."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 

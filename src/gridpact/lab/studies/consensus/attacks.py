@@ -5,8 +5,6 @@ member runs as two twins with the same key. The simulator raises `Violation` whe
 committed at the same height.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Claims of [XIONG23], compared with our results."""
 
-from __future__ import annotations
-
 from gridpact.lab.studies.consensus.elections import (
     HARDENED_RANK,
     PAPER_RANDOM,

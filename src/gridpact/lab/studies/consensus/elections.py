@@ -4,8 +4,6 @@ Each election starts just after the leader has crashed: all other replicas have 
 and none has become a candidate yet.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass

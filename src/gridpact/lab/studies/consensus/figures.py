@@ -1,7 +1,5 @@
 """Plots of the consensus study, with their titles and captions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from gridpact.lab.studies.consensus.elections import (

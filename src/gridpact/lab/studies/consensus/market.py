@@ -6,8 +6,6 @@ participants 17 and 29 default, 1 and 3 sell green certificates, 16 and 25 buy t
 our copy of the paper lacks its tables.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import msgspec

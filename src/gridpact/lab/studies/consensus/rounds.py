@@ -5,8 +5,6 @@ enough weight; the last of them comes from the paper's "intermediate node". Time
 microseconds, so results are identical on every platform.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 Both sides of every comparison have the same leader, links and number of rounds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, partial

@@ -3,8 +3,6 @@
 One seeded run gives a page, its plots and the numbers behind them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 

@@ -1,7 +1,5 @@
 """Payoffs of cheating under our reading of the paper's rules and under our own rules."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Two hundred days of contracts between 30 participants, settled under the ledger's rules."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Study of bilateral contracts: claims of [XIONG23], 5.1 and 5.3.1."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from itertools import pairwise

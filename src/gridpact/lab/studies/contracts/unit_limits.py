@@ -1,7 +1,5 @@
 """Sales at and just beyond each unit limit, on a ledger: [XIONG23], (4) and (5)."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from pathlib import Path

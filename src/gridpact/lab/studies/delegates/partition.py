@@ -1,7 +1,5 @@
 """A temporary partition of the delegates into two halves, and whether it causes a fork."""
 
-from __future__ import annotations
-
 from gridpact.consensus.state_machine import Overdue, Propose
 from gridpact.lab.simulator.faults import Action, arrange
 from gridpact.lab.simulator.host import Violation

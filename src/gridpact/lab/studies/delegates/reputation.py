@@ -6,8 +6,6 @@ volumes, the share that malicious nodes deliver, their certain detection for a b
 in every round. Our copy leaves open which nodes can turn, and for how long; see `Rules`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

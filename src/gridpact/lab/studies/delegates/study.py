@@ -1,7 +1,5 @@
 """The study of malicious delegates: [WANG24], 4.2 and figure 3, in several readings of its text."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Random order books, cleared by the contract and by gridpact."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 

@@ -1,7 +1,5 @@
 """A day of four sellers and three buyers, billed by the contract and by gridpact."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,14 +1,12 @@
 """Client that runs calls of the market contract in the environment built by `make ethereum`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import IO, Any, TypeAlias, cast
+from typing import IO, Any, cast
 
 from msgspec import Struct
 from msgspec.json import decode, encode
@@ -23,7 +21,7 @@ OPERATOR = 0
 DEPOSIT_NANO = 10**15
 """A deposit that exceeds every cost in the study."""
 
-Order: TypeAlias = tuple[bool, int, int, int]
+type Order = tuple[bool, int, int, int]
 """The contract's order tuple: is a bid, energy in Wh, price and limit in micro-currency per kWh."""
 
 
@@ -85,7 +83,7 @@ class CallResults(Struct, frozen=True):
         return [answer.refusal for answer in self.answers if answer.refusal is not None]
 
 
-Executor: TypeAlias = Callable[[CallSequence], CallResults]
+type Executor = Callable[[CallSequence], CallResults]
 
 
 def find_python() -> Path:

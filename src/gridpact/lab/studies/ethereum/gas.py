@@ -1,7 +1,5 @@
 """Gas cost of each step of the contract, by number of orders."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 from statistics import mean

@@ -5,8 +5,6 @@ nothing is imported from it, and packages that only that environment has are imp
 used. `evm_client` starts the program and defines the request and response lines.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys
@@ -14,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 PROGRAM = Path(__file__)
 CONTRACT = PROGRAM.with_name("market.vy")
@@ -115,7 +113,7 @@ class Anvil:
         return receipt
 
 
-Chain: TypeAlias = InProcess | Anvil
+type Chain = InProcess | Anvil
 
 
 @contextmanager

@@ -1,7 +1,5 @@
 """Compare the auction on Ethereum with gridpact's, and count its gas."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 

@@ -5,11 +5,8 @@ Every number is from a clearing with an accepted proof.
 Source: [AEPS22], sections 1.1 and 3.1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 import msgspec
 import numpy as np
@@ -20,9 +17,6 @@ from gridpact.core.units import NANO_PER_CURRENCY, PICO_PER_CURRENCY, WH_PER_KWH
 from gridpact.lab.studies.microgrids.rolling_day import Clearing, clear_checked
 from gridpact.markets.microgrid.exact import Solution, account_of, window_of
 from gridpact.markets.microgrid.io.window import MicrogridWindow
-
-Bid = TypeVar("Bid", bound=msgspec.Struct)
-"""A microgrid's bid, or a part of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,7 +148,7 @@ def split_in_two(window: MicrogridWindow, number: int) -> float:
     return gains[number] + gains[-1]
 
 
-def _scale(bid: Bid, top: int, bottom: int) -> Bid:
+def _scale[Bid: msgspec.Struct](bid: Bid, top: int, bottom: int) -> Bid:
     """Scale a bid's energies by top / bottom; costs per kWh at equal utilisation stay the same."""
     changed: dict[str, object] = {}
     for name in bid.__struct_fields__:

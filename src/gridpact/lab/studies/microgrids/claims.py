@@ -1,7 +1,5 @@
 """Claims of [AEPS22] about its bargaining, compared with our results on the stand-in day."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.lab.studies.microgrids.bargain import Bargain

@@ -1,7 +1,5 @@
 """Plots of the microgrid study, with their titles and captions."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

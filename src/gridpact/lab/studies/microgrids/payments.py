@@ -3,8 +3,6 @@
 Source: [AEPS22], eqs. (18), (19). Ours: the second option of each pair, and all pairwise prices.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING

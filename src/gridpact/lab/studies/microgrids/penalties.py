@@ -3,8 +3,6 @@
 Source: [AEPS22], section 3.2 of its case study and its table 3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@ are omitted, which makes it fast enough to compare the two methods over many see
 Source: [AEPS22], sections 1 and 3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

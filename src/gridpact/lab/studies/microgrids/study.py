@@ -4,8 +4,6 @@ One run over several seeds produces a page, its plots and their data. The day is
 our copy of the paper lacks its table of parameters and its appendices.
 """
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from pathlib import Path
 

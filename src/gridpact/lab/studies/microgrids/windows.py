@@ -1,7 +1,5 @@
 """Solved and certified windows of synthetic microgrids, for benchmarks and studies."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from time import perf_counter
 

@@ -1,7 +1,5 @@
 """Claims of [AEPS22]: microgrids that bargain and reach consensus on their own clearing."""
 
-from __future__ import annotations
-
 from collections import Counter
 from math import inf, log
 from statistics import fmean

@@ -1,7 +1,5 @@
 """Claims of [CESDT23]: homes that request energy from their neighbours."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from gridpact.lab.studies.community.days import (

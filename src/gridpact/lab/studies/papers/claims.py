@@ -8,18 +8,15 @@ Whether a failed test refutes the paper is too, which a claim denies through `on
 `docs/studies/papers.md` has the rules for both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from gridpact.lab.studies.page import Claim, Study
 
 Studies = Mapping[str, Study]
 """Results of the studies, by name."""
-T = TypeVar("T")
 UNTESTED = "untested, because only our stand-in data contradict it"
 
 
@@ -76,7 +73,7 @@ Answer = Callable[[Studies], Finding]
 
 
 @dataclass(frozen=True, slots=True)
-class Control(Generic[T]):
+class Control[T]:
     """The result of a second run, on which a claim's test must fail."""
 
     change: str
@@ -177,7 +174,7 @@ def not_simulated(reason: str) -> Answer:
     return lambda _: Finding("none", reason, Verdict.UNTRIED)
 
 
-def compare_with_control(
+def compare_with_control[T](
     measure: Callable[[Studies], T],
     holds: Callable[[T], bool],
     describe: Callable[[T], str],

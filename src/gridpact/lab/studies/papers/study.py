@@ -1,7 +1,5 @@
 """Overview of all papers: runs the other studies and evaluates every claim against them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from concurrent.futures import as_completed

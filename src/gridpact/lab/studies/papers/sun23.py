@@ -1,7 +1,5 @@
 """Claims of [SUN23]: carbon traced from masked data, on parent and child chains."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 

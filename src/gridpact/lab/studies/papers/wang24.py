@@ -1,7 +1,5 @@
 """Claims of [WANG24]: a two-stage auction, and delegates elected by score."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from gridpact.lab.studies.auction.study import BUYER_GAIN, FITTED, SELLER_GAIN

@@ -1,7 +1,5 @@
 """Claims of [XIONG23]: scores, contracts and penalties, and Raft whose votes are scores."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from statistics import fmean

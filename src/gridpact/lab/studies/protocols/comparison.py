@@ -1,7 +1,5 @@
 """Comparison of all consensus protocols: runs them in parallel and builds the report."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, as_completed
 from typing import Any

@@ -1,7 +1,5 @@
 """Fault tolerance by simulation: a group must stay live, and its members must never disagree."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
 from typing import Any, cast

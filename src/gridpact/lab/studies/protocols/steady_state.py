@@ -1,7 +1,5 @@
 """Cost of a commit in fault-free operation: messages, bytes and simulated time."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 from random import Random

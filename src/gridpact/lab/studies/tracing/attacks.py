@@ -6,8 +6,6 @@ Our last two cases go beyond that: masks without an offset, and providers that k
 Source: [SUN23], section 4.3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random

@@ -1,7 +1,5 @@
 """The study of masked tracing: a four-node case, and the double check of [SUN23], section 4.3."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from importlib.resources import as_file, files

@@ -4,8 +4,6 @@ Before a day begins, it offers part of the forecast surplus and accepts other me
 part of the forecast demand. Every offer covers a whole day, so its key is known without a search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from typing import Annotated
 

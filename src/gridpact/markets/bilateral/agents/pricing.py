@@ -1,7 +1,5 @@
 """The prices and quantities that real and simulated members contract."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The rules that a community chooses for its bilateral market when it is founded."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace

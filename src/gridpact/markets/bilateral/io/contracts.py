@@ -1,7 +1,5 @@
 """Reading bilateral contracts from a file or a data frame."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import tzinfo
 
@@ -113,7 +111,7 @@ def read_contracts(table: Columns, tariff: SlotTariff, zone: tzinfo) -> Contract
     table.check()
     length_s = _read_length_s(table, terms[START], zone) if END in table else None
     rows = terms.with_row_index().sort(START, maintain_order=True)
-    contracts = list(map(FileContract, *(column.to_list() for column in rows)))
+    contracts = list(map(FileContract, *(column.to_list() for column in rows), strict=True))
     numbers = table[NUMBER] if NUMBER in table else pl.lit("")
     labels = pl.DataFrame([table[START], sellers, buyers]).with_columns(number=numbers)
     return ContractTable(contracts, labels, table, length_s)

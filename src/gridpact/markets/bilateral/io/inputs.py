@@ -1,7 +1,5 @@
 """Contracts and meter readings, read together and checked against each other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Readings do not state their length, so it is derived from the gaps between their start times.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import gcd
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The options with which a contract file is settled, shared by the command and by Python."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The tables of a settled contract file, in exact units: contracts, members and daily scores."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import polars as pl

@@ -1,7 +1,5 @@
 """Reading the scenario keys of the bilateral market."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import NANO_PER_MICRO, PERMILLE, QUANTITY_MAX

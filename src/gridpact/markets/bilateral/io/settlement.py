@@ -1,7 +1,5 @@
 """Daily settlement of contracts and readings from tables, by the same rules as the ledger."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -90,7 +88,11 @@ def settle(
                     for name in parties
                 }
                 round_.slot(starts_s[row], signed, registers)
-        totals = map(Registers, *(wh[rows].sum(axis=0).tolist() for wh in (exports_wh, imports_wh)))
+        totals = map(
+            Registers,
+            *(wh[rows].sum(axis=0).tolist() for wh in (exports_wh, imports_wh)),
+            strict=True,
+        )
         round_.end(number, starts_s[rows[0]], dict(zip(metered.meters, totals, strict=True)))
         result.daily_scores[day] = result.scores
     return result

@@ -4,8 +4,6 @@ It shows only the terms that the member signed, the lines of its own bills and t
 counterparties.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Report of the bilateral market: contracts, defaults and penalties."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Totals of a run by member and by offer: contracts, shortfalls and penalties."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

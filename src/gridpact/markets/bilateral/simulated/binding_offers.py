@@ -4,8 +4,6 @@ Every buyer accepts one offer at a time, and a barrier applies these acceptances
 them find nothing left, so a study computes the rounds here and submits only the contracts.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

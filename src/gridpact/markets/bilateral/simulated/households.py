@@ -1,7 +1,5 @@
 """Household agents that sign day-ahead bilateral contracts."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 

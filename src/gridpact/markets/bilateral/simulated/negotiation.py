@@ -5,8 +5,6 @@ concede equally, so they agree on the midpoint, and they contract the overlap of
 each slot.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The block order of a load or generator with constant power; for simulated and real members."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from gridpact.core.model import Side

@@ -1,7 +1,5 @@
 """The standing instructions of a real member in the block market."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from typing import Annotated, Literal, get_args

@@ -1,7 +1,5 @@
 """The agent of a real member in the block market: quotes for its forecast, and daily blocks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import date, datetime
 from itertools import groupby

@@ -1,7 +1,5 @@
 """The operator's duty in the block market: propose the best blocks after a day's gate closure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import cast

@@ -1,7 +1,5 @@
 """Reading a day's quotes and blocks from a table, and writing the traded volumes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC
 from math import gcd

@@ -1,7 +1,5 @@
 """Rejection of the scenario keys that do not apply to the block auction."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.simulation.scenario.market_settings import SettingsReader

@@ -1,7 +1,5 @@
 """The built-in village with deferrable loads added, as an example of block orders."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Report of the block auction: accepted blocks, their start times and their prices."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Household agents that quote their daily forecast and place a block per deferrable load."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple, cast
 
 import numpy as np

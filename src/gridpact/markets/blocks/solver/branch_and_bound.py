@@ -4,8 +4,6 @@ The relaxation may accept blocks partially and at a loss, so it is an upper boun
 exact `clear_day` decides whether a selection has prices at which no accepted block loses.
 """
 
-from __future__ import annotations
-
 from heapq import heappop, heappush
 from typing import TYPE_CHECKING
 

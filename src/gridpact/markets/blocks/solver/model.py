@@ -1,7 +1,5 @@
 """LP relaxation of a day's clearing, in which blocks may be accepted partially."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -4,8 +4,6 @@ A clearing optimises the rest of the day, but only its first slot becomes bindin
 of its plan are what the market expects, until the next clearing replaces them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

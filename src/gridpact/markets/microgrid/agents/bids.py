@@ -1,7 +1,5 @@
 """The bid of a microgrid, from its plants and its forecast; for simulated and real members."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The standing instructions of a real microgrid, in ordinary units."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """A real member's bid within the limits of its plant and its connection."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

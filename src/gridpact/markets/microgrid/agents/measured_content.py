@@ -1,7 +1,5 @@
 """The content of a real member's battery at the start of a slot, from a measurement."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Agreement, Storage
 from gridpact.core.units import PERMILLE
 from gridpact.ledger.rules.keys import position_key

@@ -1,7 +1,5 @@
 """The agent of a real microgrid: before each slot, it bids for the rest of the day."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from datetime import datetime
 from statistics import fmean

@@ -6,8 +6,6 @@ is exempt. No premium can stand for a better supplier, so such energy is left ou
 goes to the remainder. Ours.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

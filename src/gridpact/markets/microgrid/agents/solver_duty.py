@@ -1,7 +1,5 @@
 """The solver duty of the microgrid market: propose a clearing after each gate closure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 from typing import cast

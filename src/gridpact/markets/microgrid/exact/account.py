@@ -1,7 +1,5 @@
 """Each microgrid's cost in a solution, and the solution's duality gap."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

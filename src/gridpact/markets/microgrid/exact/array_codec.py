@@ -5,8 +5,6 @@ offset from the minimum in w bytes, little-endian. The width is the smallest tha
 Unlike varints, fixed widths can be decoded a whole column at a time.
 """
 
-from __future__ import annotations
-
 from math import prod
 from typing import TYPE_CHECKING
 

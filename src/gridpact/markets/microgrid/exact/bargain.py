@@ -3,8 +3,6 @@
 Costs are in pico-currency. Transfers are in nano-currency, and positive when received.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -8,8 +8,6 @@ This holds for any y, and good duals bring the bound close to the optimal cost. 
 real x and floored to whole pico, so the sum is an integer and still a bound.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

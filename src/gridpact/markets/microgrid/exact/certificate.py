@@ -5,8 +5,6 @@ with the duals. The stand-alone plans, which determine the shares of the surplus
 the same way, so a leader can manipulate neither.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

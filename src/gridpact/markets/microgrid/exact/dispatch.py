@@ -4,8 +4,6 @@ With storage and trade fixed, the remaining problem is a merit order of load, gr
 grid and export. It is solved in closed form, so this step of a repair adds no cost.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Admission limits and worst-case cost of a bid, independent of the other bids."""
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms

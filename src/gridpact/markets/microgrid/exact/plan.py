@@ -4,8 +4,6 @@ A plan is an int64 array (columns, microgrids, periods) in the order of `Column`
 `reference` has a scalar implementation of the same checks.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

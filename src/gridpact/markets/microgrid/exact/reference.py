@@ -4,8 +4,6 @@ It is slow but simple. It was written from the equations, independently of `plan
 that tests expose errors in those modules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fractions import Fraction
 

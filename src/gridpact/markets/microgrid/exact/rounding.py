@@ -4,8 +4,6 @@ The storage contents and net trades follow the rough plan, adjusted to feasible 
 module `dispatch` then sets all other variables at minimum cost.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Greedy balancing of each period's net trades, at the lowest marginal cost."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

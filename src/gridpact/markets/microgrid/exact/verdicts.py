@@ -1,7 +1,5 @@
 """Result codes of the certificate check."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 

@@ -5,8 +5,6 @@ Prices are in pico per Wh (1000 times micro per kWh), so that price x Wh is pico
 all numbers so that no later 64-bit sum overflows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from operator import gt
@@ -152,7 +150,7 @@ def _check_lengths(
 
 
 def _check_demand(where: str, bid: MicrogridBid, problems: list[Problem]) -> None:
-    if not any(map(gt, bid.green_demand_wh, bid.load_wh)):
+    if not any(map(gt, bid.green_demand_wh, bid.load_wh, strict=False)):
         return
     for period, (demand, load) in enumerate(zip(bid.green_demand_wh, bid.load_wh, strict=True)):
         if demand > load:

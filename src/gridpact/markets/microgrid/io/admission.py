@@ -1,7 +1,5 @@
 """The check that the ledger will admit the bids of a scenario's microgrids."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem

@@ -1,7 +1,5 @@
 """The rules that a community chooses for its microgrid market when it is founded."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, cast
 

@@ -1,7 +1,5 @@
 """Microgrid scenarios that are built in or come from a JSON window file."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from importlib import resources

@@ -1,7 +1,5 @@
 """The penalty and the price cap of a simulated microgrid market, with their defaults."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.units import MICRO_PER_CURRENCY

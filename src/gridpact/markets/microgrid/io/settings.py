@@ -1,7 +1,5 @@
 """Reading the scenario keys of microgrids: turbines, green demand and forecast errors."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

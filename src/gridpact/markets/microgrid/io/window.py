@@ -3,8 +3,6 @@
 Numbers are parsed as decimals and rounded once. All problems are reported together.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The result of one window by microgrid, for `gridpact market clear` and `gridpact.clear`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

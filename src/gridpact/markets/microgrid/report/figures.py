@@ -1,7 +1,5 @@
 """Plots of the microgrid market."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime

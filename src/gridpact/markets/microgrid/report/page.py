@@ -1,7 +1,5 @@
 """Report of the microgrid market."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import asdict, astuple, fields

@@ -1,7 +1,5 @@
 """Totals of a run by microgrid, shared by the tables, the terminal and `run.json`."""
 
-from __future__ import annotations
-
 from dataclasses import astuple, dataclass
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Realised costs of microgrids per slot."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.model import FeePayer, LineKind, Quality, Reading, SlotTariff

@@ -1,7 +1,5 @@
 """A scenario's days as planning windows, each cleared again before every slot."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING

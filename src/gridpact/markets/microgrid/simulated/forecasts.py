@@ -5,8 +5,6 @@ opens. It bids the import and the export of its connection. With a battery or a 
 daily profiles of load and generation that its member states; forecasts of the two stand in here.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

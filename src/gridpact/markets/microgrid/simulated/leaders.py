@@ -1,7 +1,5 @@
 """Clearing of a simulated slot by validators, which take turns as the solving leader."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager

@@ -6,8 +6,6 @@ forecasts and the actual storage contents, and only the first slot is executed.
 Source: [AEPS22], sections 1 and 3.
 """
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING, cast
 
@@ -148,7 +146,7 @@ class MicrogridAgents:
     def _measure_wh(self, agreed: list[Agreement], gross: Sequence[MicrogridReading]) -> list[int]:
         """Return each meter's net energy under the slot's agreements."""
         if self._has_net_meters:
-            return list(map(compute_net_wh, agreed, gross))
+            return list(map(compute_net_wh, agreed, gross, strict=True))
         return [wh for own in gross for wh in (own.generated_wh, -own.consumed_wh)]
 
     async def _clear_by_operator(self, slot: Slot) -> SolvedSlot:
@@ -186,7 +184,7 @@ class MicrogridAgents:
         self.metered_wh[:, index] = self._measure_wh(agreed, gross)
         costs = slot_costs(self._data, day, index, dict(zip(self._names, agreed, strict=True)))
         self._unbilled_nano.append([own.unbilled_nano for own in costs])
-        charges_wh = list(map(charged_wh, agreed, (own.generated_wh for own in gross)))
+        charges_wh = list(map(charged_wh, agreed, (own.generated_wh for own in gross), strict=True))
         for row, agreement in enumerate(agreed):
             day.sites.follow(row, agreement, charges_wh[row])
         self._slots.append(
@@ -207,7 +205,7 @@ class MicrogridAgents:
             )
         )
         return PhysicalFlows(
-            net_wh=list(map(compute_net_wh, agreed, gross)),
+            net_wh=list(map(compute_net_wh, agreed, gross, strict=True)),
             load_wh=[own.consumed_wh for own in gross],
             pv_wh=sum(own.generated_wh for own in gross),
             charged_wh=charges_wh,

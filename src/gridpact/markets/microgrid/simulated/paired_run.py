@@ -5,8 +5,6 @@ solver can do better without any trade, which is no gain of the market: 7 % on t
 Such a microgrid is therefore compared with the cheaper of the two.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

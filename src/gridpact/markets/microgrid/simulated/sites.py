@@ -1,7 +1,5 @@
 """Forecasts and storage state of the simulated microgrids."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Warnings about storages that ended a day below their target."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.amounts import counted

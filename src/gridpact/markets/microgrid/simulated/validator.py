@@ -5,8 +5,6 @@ has no timetable, so the run announces each turn on a socket: a line with the sl
 response is a line with the solver's error, if any. Bids come from the validator's own ledger.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from contextlib import suppress

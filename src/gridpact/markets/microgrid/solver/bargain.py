@@ -5,8 +5,6 @@ each gain is its weight's share of the surplus, so the transfers need no solver.
 net costs are unique; plans, pairwise flows and pairwise prices are not.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

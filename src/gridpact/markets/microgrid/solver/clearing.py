@@ -1,7 +1,5 @@
 """The clearing that an operator proposes for a slot, in a simulation and in a real market."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 

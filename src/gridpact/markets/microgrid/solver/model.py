@@ -8,8 +8,6 @@ Where a bid states its green demand in steps, GREEN_DEMANDED serves the first of
 after the twelve serve one lower step each.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
 from functools import lru_cache

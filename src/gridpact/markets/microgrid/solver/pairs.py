@@ -4,22 +4,17 @@ Each pair that may trade has its own flow variable in each period. If all pairs 
 and no limit, `solve_together` finds the same cost faster.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 import numpy as np
 from scipy import sparse
 
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.model.microgrids import Column
+from gridpact.core.quantize import FloatArray, IntArray
 from gridpact.markets.microgrid.solver.model import Programme
 from gridpact.markets.microgrid.solver.solution import MISSING_MAX, scales
 from gridpact.markets.microgrid.solver.sparse import Form, Point, clarabel_point, piqp_point
-
-if TYPE_CHECKING:
-    from gridpact.core.quantize import FloatArray, IntArray
 
 PAIR_GAP_MAX = 1e-7
 """Largest duality gap, relative to turnover. The solvers reach it even if almost nothing trades."""

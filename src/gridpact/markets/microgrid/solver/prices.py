@@ -4,14 +4,9 @@ Only each microgrid's total transfer is unique. Among the prices that pay it, th
 to a middle price. If no prices pay it, the remainder is a side payment.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import numpy as np
 
-if TYPE_CHECKING:
-    from gridpact.core.quantize import FloatArray
+from gridpact.core.quantize import FloatArray
 
 
 def proportional_flows(net_sales_kwh: FloatArray) -> FloatArray:

@@ -1,7 +1,5 @@
 """Convert a solver's floats to a certificate that every replica accepts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, cast

@@ -5,8 +5,6 @@ period's transfers are computed in two ways: from the first periods of both plan
 and from the remaining value of trade before and after. Only the second sums to the day's shares.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

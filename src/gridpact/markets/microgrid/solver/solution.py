@@ -1,21 +1,15 @@
 """Solver results, and their solver-independent quality measures."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import TYPE_CHECKING
 
 import numpy as np
+from numpy.typing import NDArray
 
 from gridpact.core.errors import GridpactError
 from gridpact.core.model.microgrids import Column
+from gridpact.core.quantize import FloatArray
 from gridpact.markets.microgrid.solver.model import Programme
-
-if TYPE_CHECKING:
-    from numpy.typing import NDArray
-
-    from gridpact.core.quantize import FloatArray
 
 GAP_MAX = 1e-8
 """Largest gap of a solution, relative to turnover; certificates need 1e-6 after rounding."""

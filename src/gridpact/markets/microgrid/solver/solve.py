@@ -1,7 +1,5 @@
 """Solve a programme with PIQP, and with Clarabel where PIQP misses the tolerances."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -4,8 +4,6 @@ PIQP (BSD-2) is a proximal interior-point method; Clarabel is Apache-2. Numbers 
 the largest energy and the highest price are one, and fixed variables are eliminated.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The agent of a real member in an order-book market: one order per slot, for its forecast."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache, partial
 from typing import cast

@@ -1,7 +1,5 @@
 """The step `closed -> cleared`, in which every replica turns open orders into contracts."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Protocol

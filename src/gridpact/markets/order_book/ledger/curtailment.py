@@ -5,8 +5,6 @@ check the exact conditions: the trades exist, none is curtailed twice or beyond 
 sides lose the same energy.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import msgspec

@@ -1,7 +1,5 @@
 """Slots with several gates: unfilled orders rest in the book, and ordered energy accumulates."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import msgspec

@@ -5,8 +5,6 @@ then shared with the residual demand at the mean price of the settled contracts.
 does worse than with the grid alone, regardless of forecast errors.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Placing and cancelling orders in an open slot, with their worst-case cost in escrow."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import pairwise
 

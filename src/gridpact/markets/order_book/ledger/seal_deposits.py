@@ -1,7 +1,5 @@
 """Storage of a participant's sealed orders and their deposits."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Seal, SlotSeals
 from gridpact.ledger.kernel import Leg, account_key
 from gridpact.ledger.rules.interfaces import Call

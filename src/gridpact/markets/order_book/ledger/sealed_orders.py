@@ -5,8 +5,6 @@ does not reveal forfeits its deposit, which a market should set above the value 
 orders first.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from gridpact.core.model import (

@@ -1,7 +1,5 @@
 """Firm settlement: contracts are paid in full, and imbalances are settled with the grid."""
 
-from __future__ import annotations
-
 from gridpact.core.model import BillLine, Side, SlotState
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.orderbook.rules import book_rules

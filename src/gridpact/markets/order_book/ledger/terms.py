@@ -1,7 +1,5 @@
 """Price band and collateral of orders, as derived from a market's rules."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import NamedTuple
 

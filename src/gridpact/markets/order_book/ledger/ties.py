@@ -1,7 +1,5 @@
 """The priority of real members whose quotes are equal."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.ledger.rules.terms import get_terms, is_real_market

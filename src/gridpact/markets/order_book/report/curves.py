@@ -1,7 +1,5 @@
 """Supply and demand curves of one order book, as price over cumulative energy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from itertools import groupby

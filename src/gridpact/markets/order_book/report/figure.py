@@ -1,7 +1,5 @@
 """Plot of one order book: demand curve, supply curve and traded volume."""
 
-from __future__ import annotations
-
 from gridpact.core.text.amounts import kwh_text, mean_price_text, price_text
 from gridpact.core.units import INT64_MAX, MICRO_PER_CURRENCY, WH_PER_KWH
 from gridpact.markets.order_book.report.curves import OrderBook, Step

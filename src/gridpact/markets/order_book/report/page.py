@@ -1,7 +1,5 @@
 """Report sections of order-book markets."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 

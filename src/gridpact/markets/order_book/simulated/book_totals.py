@@ -1,7 +1,5 @@
 """Order-book statistics of a run for reports: the busiest book and the totals by gate."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import msgspec

@@ -1,7 +1,5 @@
 """Household agents in an order-book market: one order per slot, for the forecast net energy."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Submission of a slot's open or sealed orders."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

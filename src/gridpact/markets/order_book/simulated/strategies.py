@@ -1,8 +1,7 @@
 """Bidding strategies that a Python caller passes as functions: their context and their quotes."""
 
-from __future__ import annotations
-
 from collections import Counter
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from numbers import Integral
@@ -10,6 +9,8 @@ from random import Random
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import PlacedOrder, Profiles, Scenario, Slot, SlotPrices
+from gridpact.core.model.assets import Battery
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.core.user_functions import (
     call_user_function,
@@ -23,10 +24,6 @@ from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.markets.order_book.simulated.units import list_unit_limits
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
-    from gridpact.core.model import PlacedOrder, Profiles, Scenario, Slot, SlotPrices
-    from gridpact.core.model.assets import Battery
     from gridpact.simulation.runner.market_agents import Trade
     from gridpact.simulation.runner.population import Population
     from gridpact.simulation.runner.quoter import Quoter

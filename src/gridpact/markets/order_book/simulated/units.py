@@ -1,7 +1,5 @@
 """The unit limits that the operator registers for simulated members."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_HOUR, ceil_divide

@@ -1,7 +1,5 @@
 """The agent of a real member in the request market: it requests its demand and answers calls."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """The price at which real and simulated members answer a call for offers."""
 
-from __future__ import annotations
-
 
 def choose_offer_price(suggested: int, factor: float, reserve: int, band: range) -> int:
     """Return a multiple of the suggested price, between the reserve price and the top of the band.

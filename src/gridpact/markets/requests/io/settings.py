@@ -1,7 +1,5 @@
 """Reading the scenario keys of the request market."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import PERMILLE

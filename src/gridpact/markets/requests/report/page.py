@@ -1,7 +1,5 @@
 """Report of the request market: the locally served demand, and the costs by group."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 

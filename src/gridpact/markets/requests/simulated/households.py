@@ -1,7 +1,5 @@
 """Household agents that request their deficit and offer their surplus when others request."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import TYPE_CHECKING
 

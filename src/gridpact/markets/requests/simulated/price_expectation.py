@@ -1,7 +1,5 @@
 """Households' price expectations, based on the previous day's local deficit or surplus."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

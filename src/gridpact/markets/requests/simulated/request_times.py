@@ -1,7 +1,5 @@
 """Random request intervals, which keep members from all requesting at the same time."""
 
-from __future__ import annotations
-
 from random import Random
 
 

@@ -1,7 +1,5 @@
 """The audit's check that a settled day balances, computed from the state alone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from gridpact.ledger.days.types import CommunityDay, MemberDay

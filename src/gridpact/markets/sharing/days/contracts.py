@@ -1,7 +1,5 @@
 """The allocation of a day's energy to supply contracts, and their bill lines."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Registry of the transaction kinds and state entries of daily settlement."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Role
 from gridpact.ledger.days.types import (
     GRID_PRICES,

@@ -1,7 +1,5 @@
 """A community's sharing key and its members' participation factors and shares, from the ledger."""
 
-from __future__ import annotations
-
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import (
     Membership,

@@ -1,7 +1,5 @@
 """Price a member's energy of a day, with one bill line for each direction, source and price."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Settle a community's day: allocate energy per interval and post it by member, side and price."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 

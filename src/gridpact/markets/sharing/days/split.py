@@ -1,7 +1,5 @@
 """The split of a day's energy among metering points, by a sharing key or by contracts."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Allocating a file of readings, writing the result, and comparing it with a third party's."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import tzinfo

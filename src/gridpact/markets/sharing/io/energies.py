@@ -4,8 +4,6 @@ There is one row per interval and meter, in any order and in any format of meter
 are reported together.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import tzinfo

@@ -1,7 +1,5 @@
 """Reading the scenario keys of a sharing community."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem

@@ -4,8 +4,6 @@ All columns except `meter` are optional: `from` and `to` (first and last day),
 `participation_percent`, `priority`, `share_percent`, and `plant` for a share of one plant's energy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, timedelta, tzinfo
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Heatmap of the energy shared between members."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Report of an energy-sharing community."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Household agents of a sharing community, which place no orders."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

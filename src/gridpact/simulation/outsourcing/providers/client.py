@@ -1,6 +1,7 @@
 """The grid operator's client: mask a snapshot, hire providers, verify, arbitrate and unmask."""
 
-from __future__ import annotations
+# For `inspect.signature` of public names, since importing `Provider` would form a cycle.
+from __future__ import annotations  # noqa: TID251
 
 import asyncio
 import secrets
@@ -193,7 +194,7 @@ class Reply:
             return Answer(unmask_solution(solution, self.mask), *costs)
         except DeclinedError:
             return None
-        except (ProtocolError, MaskError):
+        except ProtocolError, MaskError:
             invalid = np.full(1, np.nan)
             return Answer(invalid, invalid, invalid)
 

@@ -8,8 +8,6 @@ Incoming data are untrusted: counts are validated before anything is allocated f
 receiver makes its own copy of every array.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

@@ -1,7 +1,5 @@
 """The grid operator's handle to a provider process, which handles one task at a time."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import sys
@@ -39,7 +37,7 @@ class Provider:
         try:
             async with asyncio.timeout(timeout_s if self._timeout_s is None else self._timeout_s):
                 return await self._exchange(encode_frame(task))
-        except (TimeoutError, ConnectionError, asyncio.IncompleteReadError, FrameError):
+        except TimeoutError, ConnectionError, asyncio.IncompleteReadError, FrameError:
             await self.close()
             return None
 

@@ -3,8 +3,6 @@
 The provider sees only masked data.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, BinaryIO
 
@@ -75,5 +73,5 @@ def _extract_task_number(data: bytes) -> int:
     try:
         fields = msgspec.msgpack.decode(data, type=list[msgspec.Raw])
         return msgspec.msgpack.decode(fields[2], type=int)
-    except (msgspec.DecodeError, IndexError):
+    except msgspec.DecodeError, IndexError:
         return 0

@@ -1,7 +1,5 @@
 """Plots of one traced snapshot: a map of bus intensities and a Sankey diagram of power flows."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import TYPE_CHECKING

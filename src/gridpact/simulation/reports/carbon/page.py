@@ -1,7 +1,5 @@
 """HTML page of traced snapshots: carbon over time, an intensity map and power flows."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING

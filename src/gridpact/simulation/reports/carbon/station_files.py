@@ -1,7 +1,5 @@
 """The stations' files, which an operator publishes. They have intensities, and no powers."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
@@ -63,7 +61,7 @@ def _add_published_rows(frame: pl.DataFrame, path: Path) -> pl.DataFrame:
 
     try:
         published = pl.read_csv(path.read_bytes(), schema_overrides=frame.schema).select(COLUMNS)
-    except (FileNotFoundError, pl.exceptions.PolarsError):
+    except FileNotFoundError, pl.exceptions.PolarsError:
         return frame  # `replace_output` keeps a foreign file under another name.
     starts = frame["start"]  # All are in UTC, so they sort as text.
     others = published.filter(~pl.col("start").is_between(pl.lit(starts[0]), pl.lit(starts[-1])))

@@ -1,7 +1,5 @@
 """The operator's carbon page: a sortable list of its stations, each with its curve."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from datetime import datetime

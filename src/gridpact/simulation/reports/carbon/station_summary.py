@@ -1,7 +1,5 @@
 """Summary of traced stations: their means, and the slots that were estimated or stay empty."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import numpy as np

@@ -1,8 +1,6 @@
 """Summary of a series of traced snapshots, as JSON and as terminal output."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -15,7 +13,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model.carbon import FloatArray, FlowNetwork, IntArray
 
-Json: TypeAlias = dict[str, Any]
+type Json = dict[str, Any]
 """A JSON object."""
 FLOWS = ("generated", "imported", "consumed", "exported", "lost", "stored")
 SHOWN_MAX = 40

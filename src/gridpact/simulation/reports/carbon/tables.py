@@ -1,12 +1,10 @@
 """Tables of traced snapshots, built batch by batch as data frames or appended to CSV files."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, BinaryIO, TypeVar
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 import numpy as np
 
@@ -23,7 +21,6 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, IntArray
     from gridpact.energy.carbon.series import BoolArray
 
-Arrays = TypeVar("Arrays", Trace, SolvedFlow, StoreStates)
 NAMES = ("snapshots", "buses", "sources", "loads", "branches", "stores")
 """Names of all tables; `stores` is empty if there is no storage."""
 MICROSECONDS = 1_000_000
@@ -134,7 +131,7 @@ def build_shares_frame(part: TracedPart) -> pl.DataFrame:
     )
 
 
-def snapshot_sums(part: TracedPart) -> dict[str, FloatArray]:
+def snapshot_sums(part: TracedPart) -> dict[str, FloatArray | IntArray]:
     """Return totals per snapshot, shape (T,): MW of each kind, and t/h with both bounds.
 
     `lost` covers branches and shunts, and `stored` is charged minus discharged.
@@ -143,7 +140,7 @@ def snapshot_sums(part: TracedPart) -> dict[str, FloatArray]:
     source = {kind: network.source_kind == kind for kind in SourceKind}
     load = {kind: network.load_kind == kind for kind in LoadKind}
     loss_mw = (flow.p_from_mw + flow.p_to_mw).sum(axis=1)
-    sums: dict[str, FloatArray] = {}
+    sums: dict[str, FloatArray | IntArray] = {}
     for unit, side in (("mw", None), ("t_per_h", part.low), ("t_per_h_max", part.high)):
         injected = flow.p_source_mw if side is None else side.source_t_per_h
         withdrawn = flow.p_load_mw if side is None else side.load_t_per_h
@@ -199,7 +196,9 @@ def _build_snapshot_columns(
     return [number, pl.Series("start_utc", np.repeat(start_s, width) * MICROSECONDS).cast(kind)]
 
 
-def over_time(join: Callable[[list[FloatArray]], FloatArray], parts: Sequence[Arrays]) -> Arrays:
+def over_time[Arrays: (Trace, SolvedFlow, StoreStates)](
+    join: Callable[[list[FloatArray]], FloatArray], parts: Sequence[Arrays]
+) -> Arrays:
     """Combine several traces, flows or states into one by joining their arrays over time.
 
     Fields that are not arrays must be equal in all parts.

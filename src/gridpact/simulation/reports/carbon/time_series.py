@@ -1,7 +1,5 @@
 """Plots of a run's carbon over time: source mix, intensity per member, and storage."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np

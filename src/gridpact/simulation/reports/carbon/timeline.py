@@ -4,8 +4,6 @@ Each function takes plain arrays, a timeline for their rows and names for their 
 can use it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING

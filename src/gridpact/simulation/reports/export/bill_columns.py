@@ -1,7 +1,5 @@
 """Definitions of the billing tables: daily bills, bill lines, credit notes and member totals."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from operator import attrgetter
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Definitions of the tables of carbon, certificates, allowances and purchase origins."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 

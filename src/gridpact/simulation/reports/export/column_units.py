@@ -1,7 +1,5 @@
 """The suffixes of columns in exact units, and the everyday units that they convert to."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from decimal import Decimal

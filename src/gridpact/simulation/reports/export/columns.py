@@ -3,8 +3,6 @@
 Column names end in their unit. Amounts are in nano-currency, + when the participant gets them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Table of the rounds of a run's simulated consensus."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 

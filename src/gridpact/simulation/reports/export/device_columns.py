@@ -1,7 +1,5 @@
 """The table `device_slots`: power, state of charge and temperature of each home in each slot."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np

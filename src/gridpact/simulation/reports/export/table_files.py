@@ -4,8 +4,6 @@ The workbook opens correctly in every locale because its cells are typed as numb
 so the spreadsheet does not have to parse them.
 """
 
-from __future__ import annotations
-
 import io
 from datetime import date, datetime
 from pathlib import Path

@@ -5,16 +5,14 @@ links are relative to that page. CSV files repeat each amount and price in whole
 after all other columns.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum
-from itertools import islice
+from itertools import batched
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import polars as pl
 
@@ -34,8 +32,6 @@ ROWS_AT_ONCE = 65_536
 ROWS_KEPT_MAX = 1_000_000
 """Maximum rows of a data frame that is cached on the run for other parts of the report."""
 
-Row = TypeVar("Row")
-
 
 class Kind(Enum):
     """Data type of a column."""
@@ -51,7 +47,7 @@ TYPES = {Kind.WHOLE: pl.Int64, Kind.REAL: pl.Float64, Kind.TEXT: pl.String, Kind
 
 
 @dataclass(frozen=True, slots=True)
-class Column(Generic[Row]):
+class Column[Row]:
     """Column definition; `read` returns None for a missing value."""
 
     name: str
@@ -60,7 +56,7 @@ class Column(Generic[Row]):
 
 
 @dataclass(frozen=True, slots=True)
-class Table(Generic[Row]):
+class Table[Row]:
     """Table definition: a name, a source of rows, and columns."""
 
     name: str
@@ -69,22 +65,22 @@ class Table(Generic[Row]):
     columns: tuple[Column[Row], ...]
 
 
-def whole(name: str, read: Callable[[Row], int | None]) -> Column[Row]:
+def whole[Row](name: str, read: Callable[[Row], int | None]) -> Column[Row]:
     """Define a column of exact integers."""
     return Column(name, Kind.WHOLE, read)
 
 
-def real(name: str, read: Callable[[Row], float | None]) -> Column[Row]:
+def real[Row](name: str, read: Callable[[Row], float | None]) -> Column[Row]:
     """Define a column of floats."""
     return Column(name, Kind.REAL, read)
 
 
-def text(name: str, read: Callable[[Row], str]) -> Column[Row]:
+def text[Row](name: str, read: Callable[[Row], str]) -> Column[Row]:
     """Define a column of text."""
     return Column(name, Kind.TEXT, read)
 
 
-def time(name: str, read: Callable[[Row], int]) -> Column[Row]:
+def time[Row](name: str, read: Callable[[Row], int]) -> Column[Row]:
     """Define a column of instants."""
     return Column(name, Kind.TIME, read)
 
@@ -110,9 +106,7 @@ def frame_of(result: RunResult, table: Table[Any]) -> pl.DataFrame:
     if isinstance(source, pl.DataFrame):
         parts.append(source.select(parts[0].columns))
     else:
-        rows = iter(source)
-        while batch := list(islice(rows, ROWS_AT_ONCE)):
-            parts.append(build_frame(batch, table))
+        parts += (build_frame(batch, table) for batch in batched(source, ROWS_AT_ONCE))
     frame = pl.concat(parts, rechunk=False)
     if len(frame) <= ROWS_KEPT_MAX:
         result.frames[table.name] = frame

@@ -4,8 +4,6 @@ A member with its own supplier settles the grid energy there. That group therefo
 and the page also shows the amount due without it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """The charts of a home's devices on its page: the whole run, and two days in detail."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from importlib.resources import files
 from math import ceil

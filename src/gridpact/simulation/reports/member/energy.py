@@ -4,8 +4,6 @@ Neighbours know how far apart they live, so a distance could identify a counterp
 therefore shown by distance only where each number covers several neighbours, and never by name.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 The page needs neither a network nor scripts, and works on a phone and in print.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections import Counter, defaultdict

@@ -3,8 +3,6 @@
 The SVG stretches to the page's width. Its labels are HTML, so they keep their size on a phone.
 """
 
-from __future__ import annotations
-
 from math import ceil, floor, log10
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Section of a member's page with the commands that prove and verify each daily bill."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

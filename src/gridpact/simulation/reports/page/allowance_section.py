@@ -1,7 +1,5 @@
 """Carbon allowance section of the HTML report, and its summary for the terminal."""
 
-from __future__ import annotations
-
 from gridpact.core.model import RunResult
 from gridpact.core.text.amounts import (
     count_text,

@@ -1,7 +1,5 @@
 """Bill table of the HTML report, with one row per member and a totals row."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.core.model import RunResult

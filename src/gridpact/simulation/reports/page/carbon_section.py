@@ -1,7 +1,5 @@
 """Carbon section of the HTML report, with traced and market-based figures kept apart."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.amounts import counted, kwh_text, percent_text

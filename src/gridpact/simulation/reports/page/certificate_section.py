@@ -1,7 +1,5 @@
 """Certificate section of the HTML report: generation and matched consumption by hour of day."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import datetime
 from typing import TYPE_CHECKING

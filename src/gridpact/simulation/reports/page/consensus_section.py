@@ -1,7 +1,5 @@
 """Section of the HTML report on the leaders and the cost of a run's simulated consensus."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Section of the HTML report on bills that were corrected after they were issued."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from gridpact.core.model import BillLine, CreditResult, LineKind, RunResult

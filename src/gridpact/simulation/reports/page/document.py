@@ -4,8 +4,6 @@ A page depends only on the run, and contains no clock time or random ids. Its co
 policy allows scripts by hash and blocks all external resources.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 from importlib.resources import files

@@ -1,7 +1,5 @@
 """Section of the HTML report on forecast errors."""
 
-from __future__ import annotations
-
 from gridpact.core.model import Forecasting, RunResult
 from gridpact.core.text.amounts import count_text, real_text
 from gridpact.core.text.formatting import NO_BREAK

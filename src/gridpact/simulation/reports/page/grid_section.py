@@ -1,7 +1,5 @@
 """Grid section of the HTML report: voltages, loadings, curtailment, violations and paths."""
 
-from __future__ import annotations
-
 import polars as pl
 
 from gridpact.core.model import GridResult, RunResult

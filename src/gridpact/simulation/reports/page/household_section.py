@@ -1,7 +1,5 @@
 """Section of the HTML report on batteries, deferrable and flexible loads, and vehicles."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from gridpact.core.model import HomeResult, RunResult

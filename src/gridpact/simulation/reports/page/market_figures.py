@@ -1,7 +1,5 @@
 """The plots of prices and of energy over time."""
 
-from __future__ import annotations
-
 from gridpact.core.model import RunResult
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.simulation.reports.export.columns import SLOTS

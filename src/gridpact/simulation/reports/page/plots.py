@@ -3,12 +3,10 @@
 A colour is a palette name prefixed with `@`, which the page's script replaces with its value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from html import escape
-from typing import Any, TypeVar
+from typing import Any
 
 from gridpact.core.units import MS_PER_DAY, MS_PER_S
 from gridpact.simulation.reports.timeline import Timeline, later
@@ -18,7 +16,6 @@ _DAYS_NAMED_MAX = 7
 _BARS_APART_MAX = 200
 """Above this many bars the gaps are dropped, because they would cause aliasing."""
 
-Value = TypeVar("Value")
 Spec = dict[str, Any]
 """Part of a plotly figure, in its JSON form."""
 
@@ -134,7 +131,7 @@ def over_time(timeline: Timeline) -> Spec:
     }
 
 
-def by_period(timeline: Timeline, values: Sequence[Value]) -> list[Value]:
+def by_period[Value](timeline: Timeline, values: Sequence[Value]) -> list[Value]:
     """Repeat the value of each step for all its periods."""
     unit_s = timeline.unit_s
     return [

@@ -1,7 +1,5 @@
 """HTML report of a run: one self-contained page that assumes no knowledge of the program."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from types import MappingProxyType

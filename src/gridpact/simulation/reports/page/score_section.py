@@ -1,7 +1,5 @@
 """Sections of the HTML report on members' credit scores, voting weights and delegates."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.amounts import fixed

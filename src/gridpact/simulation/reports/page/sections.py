@@ -1,7 +1,5 @@
 """Main sections of the HTML report, each of which opens with a summary sentence."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from gridpact.core.model import AccountMode, RunResult

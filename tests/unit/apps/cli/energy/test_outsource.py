@@ -1,7 +1,5 @@
 """The `market outsource` command, and the audit of its ledger."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The `route` command: paths, undelivered energy with its cause, and invalid input."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`trace` from the terminal: every form of file, JSON, the page, refusals."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

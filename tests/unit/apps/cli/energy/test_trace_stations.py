@@ -1,7 +1,5 @@
 """`trace --stations`: from an operator's exports to the stations' files and their page."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The `lab fuzz --certificates` command and its report."""
 
-from __future__ import annotations
-
 from tests.unit.apps.cli.small_run import call
 
 

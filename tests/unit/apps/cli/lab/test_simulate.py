@@ -1,7 +1,5 @@
 """The command `simulate`."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """`market clear bilateral` and `run --market bilateral`, as a user calls them."""
 
-from __future__ import annotations
-
 import csv
 import json
 import shlex

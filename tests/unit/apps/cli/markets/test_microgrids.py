@@ -1,7 +1,5 @@
 """`run --market microgrid` and `market clear microgrid`, as a user calls them."""
 
-from __future__ import annotations
-
 import json
 from importlib import resources
 from pathlib import Path

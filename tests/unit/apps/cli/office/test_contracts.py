@@ -1,7 +1,5 @@
 """`community init --market contracts` and `community contract`."""
 
-from __future__ import annotations
-
 import json
 from datetime import date
 

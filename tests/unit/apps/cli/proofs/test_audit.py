@@ -1,7 +1,5 @@
 """`audit`, `ledger prove`, `verify` as a member and an auditor call them."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """`export`, `forget`, `snapshot`, `restore` as a user calls them."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The text of a consumption statement, before and after a correction."""
 
-from __future__ import annotations
-
 from gridpact.apps.cli.proofs.usage_text import use_texts
 from gridpact.core.model.certificates import DailyUse
 

@@ -1,7 +1,5 @@
 """Goal: a run with certificates, from the command line to a claim that is proved offline."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

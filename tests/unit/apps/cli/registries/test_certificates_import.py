@@ -1,7 +1,5 @@
 """One command withdraws certificates that another registry has issued, with any signer."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import threading

@@ -1,7 +1,5 @@
 """`compare markets` refuses bad input before anything is traded."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.unit.apps.cli.small_run import SCENARIO, call, call_apart, write_scenario

@@ -161,7 +161,7 @@ LAYOUTS = {
         {
             "h.csv": [
                 "ada,ben",
-                *map(join, accumulate(ADA, initial=9000), accumulate(BEN, initial=70)),
+                *map(join, accumulate(ADA, initial=9000), accumulate(BEN, initial=70), strict=True),
             ]
         },
         {'unit = "?"': 'unit = "wh", values = "total"', **LOAD, **HOURLY},
@@ -210,7 +210,10 @@ def test_one_edit_of_the_draft_gives_the_right_reading(tmp_path: Path, layout: s
 def test_one_draft_states_the_role_of_each_file(tmp_path: Path) -> None:
     series = {"consumed": ADA, "generation": BEN, "battery": ADA[::-1]}
     files = {
-        f"pv-{name}.csv": ["time,kWh.mean", *map(join, STARTS, [n / 1000 for n in wh])]
+        f"pv-{name}.csv": [
+            "time,kWh.mean",
+            *map(join, STARTS, [n / 1000 for n in wh], strict=True),
+        ]
         for name, wh in series.items()
     }
     files["pv-battery.csv"][5] = join(STARTS[4], "fault")
@@ -234,7 +237,9 @@ def test_a_draft_lists_every_channel_of_a_long_table(tmp_path: Path) -> None:
 def test_many_faults_do_not_hide_the_command(tmp_path: Path) -> None:
     cells = [f"x{n}" if 300 < n < 330 else ADA[n % 48] / 1000 for n in range(480)]
     times = [STARTS[0] + n * HOUR for n in range(480)]
-    write_files(tmp_path, {f"{h}.csv": ["time,kWh", *map(join, times, cells)] for h in "abc"})
+    write_files(
+        tmp_path, {f"{h}.csv": ["time,kWh", *map(join, times, cells, strict=True)] for h in "abc"}
+    )
     lines = init(tmp_path).err.splitlines()
     assert len(lines) > 50
     assert "profile=street/format.toml" in lines[-1]

@@ -1,7 +1,5 @@
 """`init` as a user calls it: a folder that runs as it is, or nothing at all."""
 
-from __future__ import annotations
-
 import os
 import random
 import re

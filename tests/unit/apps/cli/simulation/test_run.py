@@ -1,7 +1,5 @@
 """`run` and `validate` as a user calls them: results, refusals, nothing half-done."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

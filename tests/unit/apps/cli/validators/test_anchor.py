@@ -1,7 +1,5 @@
 """Goal: a ledger that was rewritten after it was anchored is seen, with the block named."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from pathlib import Path

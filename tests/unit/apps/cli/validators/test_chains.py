@@ -1,7 +1,5 @@
 """`validator devnet --chains` validates its arguments before it removes anything."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

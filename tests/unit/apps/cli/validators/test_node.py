@@ -1,7 +1,5 @@
 """Validator commands: invalid input, and their effects on folders and networks."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -1,7 +1,5 @@
 """The HTTP API conforms to its OpenAPI description for arbitrary requests."""
 
-from __future__ import annotations
-
 import pytest
 import schemathesis
 from hypothesis import given, settings

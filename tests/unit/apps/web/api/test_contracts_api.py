@@ -1,7 +1,5 @@
 """Members who hold their own keys take the steps of a contract through the HTTP API."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from contextlib import closing
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A member's signed requests, its Python client and its meter's agent, on a running community."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """A copy of the community with an invoiced November, and the office's client for it."""
 
-from __future__ import annotations
-
 from shutil import copytree, ignore_patterns
 
 import pytest

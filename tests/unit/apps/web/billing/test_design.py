@@ -1,7 +1,5 @@
 """The community's logo and own texts on documents."""
 
-from __future__ import annotations
-
 import io
 import struct
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """A month by clicks: the same ledger and documents as by commands."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path

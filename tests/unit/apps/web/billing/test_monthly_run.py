@@ -1,7 +1,5 @@
 """The monthly run: its page, its e-mails to the treasurer, automatic closing and resumption."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import date, timedelta

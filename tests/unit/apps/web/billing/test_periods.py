@@ -1,7 +1,5 @@
 """Billing periods in the browser: corrections, cancellation, delivery and rejections."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from threading import Thread

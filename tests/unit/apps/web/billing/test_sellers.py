@@ -1,7 +1,5 @@
 """The billing pages of an organiser's market, and its buyers' invoice pages."""
 
-from __future__ import annotations
-
 from tests.support.community_folder import join
 from tests.support.seller_invoices import TABLE, make_market
 from tests.unit.apps.web.member.member_client import browse, switch_member

@@ -1,7 +1,5 @@
 """Checks that every front end has, and the pages while documents wait for the copy."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The comparison of a trial month with another program's table."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import date

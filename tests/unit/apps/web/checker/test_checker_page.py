@@ -1,7 +1,5 @@
 """The checker page as a file: its permissions, and the completeness of its translations."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

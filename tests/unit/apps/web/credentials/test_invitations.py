@@ -1,7 +1,5 @@
 """Invitations with `gridpact community invite`, which must not change other accounts."""
 
-from __future__ import annotations
-
 from shutil import copytree, ignore_patterns
 
 import pytest

@@ -1,7 +1,5 @@
 """Erased members cannot sign in, and their devices can no longer report."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from tests.support.community_folder import new_office

@@ -1,7 +1,5 @@
 """Labels for tables that become lists on phones."""
 
-from __future__ import annotations
-
 from lxml import html
 from markupsafe import Markup
 

@@ -1,7 +1,5 @@
 """A community with three members, of whom two share an e-mail address, and its mail server."""
 
-from __future__ import annotations
-
 from email import message_from_bytes, policy
 from pathlib import Path
 from shutil import copytree

@@ -3,8 +3,6 @@
 The public address is always a TLS proxy on the loopback interface, which the test has started.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 from contextlib import closing

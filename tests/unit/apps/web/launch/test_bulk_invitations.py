@@ -1,7 +1,5 @@
 """Inviting all members by e-mail and by letter."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

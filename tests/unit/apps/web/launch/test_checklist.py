@@ -1,7 +1,5 @@
 """The checklist's states, its to-do entry, and the legal pages."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from shutil import copytree, ignore_patterns

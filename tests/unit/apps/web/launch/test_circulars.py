@@ -1,7 +1,5 @@
 """A letter to all members."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

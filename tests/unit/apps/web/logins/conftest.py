@@ -1,7 +1,5 @@
 """A served community with a clock that tests set, and one browser for all of its users."""
 
-from __future__ import annotations
-
 import base64
 from dataclasses import replace
 from shutil import copytree, ignore_patterns

@@ -1,7 +1,5 @@
 """An old session can neither store a new member's IBAN nor see a new recovery code."""
 
-from __future__ import annotations
-
 import pytest
 from lxml import html
 from tests.support.community_folder import BEN, KEY

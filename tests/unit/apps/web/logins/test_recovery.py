@@ -1,7 +1,5 @@
 """The recovery code in the browser."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

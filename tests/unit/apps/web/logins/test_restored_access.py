@@ -1,7 +1,5 @@
 """A restore revives no session, link or code, and tells the office what it cannot know."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing
 from datetime import UTC, datetime

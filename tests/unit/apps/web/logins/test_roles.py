@@ -1,7 +1,5 @@
 """Logins with two roles, and the invitation of a cash auditor. `test_access` has their routes."""
 
-from __future__ import annotations
-
 import pytest
 from lxml import html
 from tests.unit.apps.cli.small_run import call

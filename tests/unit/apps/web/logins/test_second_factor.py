@@ -1,7 +1,5 @@
 """Authenticator apps, backup codes, fresh sign-ins, and the office's requirement."""
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """A member's browser on any folder."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The account page, and the password reset against a local mail server."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The best windows of the expected prices, their sentences and their chart."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from zoneinfo import ZoneInfo

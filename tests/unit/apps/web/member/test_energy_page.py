@@ -1,7 +1,5 @@
 """A member's energy by day, month and year in a sharing community."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from datetime import date, datetime

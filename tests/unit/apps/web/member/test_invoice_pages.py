@@ -1,7 +1,5 @@
 """The payment state of a member's documents, how to pay them, and their check."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from dataclasses import replace

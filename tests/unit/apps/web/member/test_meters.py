@@ -1,7 +1,5 @@
 """The energy of each of a member's meters, and their names."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from datetime import UTC, date, datetime

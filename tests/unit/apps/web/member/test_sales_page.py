@@ -1,7 +1,5 @@
 """A seller's page, the buyer's view of a direct invoice, and the office's pages on sales."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from tests.support.contract_market import act, person

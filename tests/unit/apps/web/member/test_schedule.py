@@ -1,7 +1,5 @@
 """A home reads its schedule and prices, and its state of charge reaches the office's agent."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import tomllib

@@ -1,7 +1,5 @@
 """The curve of a battery's plan, and the runs of batteries, loads and generators."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from gridpact.apps.web.member.schedule_charts import summarize_battery, summarize_devices

@@ -1,7 +1,5 @@
 """A guest's home in a scenario that trades while the server runs."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

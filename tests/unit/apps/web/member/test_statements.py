@@ -1,7 +1,5 @@
 """A member's own statements, and its amounts that are not invoiced yet."""
 
-from __future__ import annotations
-
 import shutil
 from datetime import date
 

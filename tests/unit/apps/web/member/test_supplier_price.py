@@ -1,7 +1,5 @@
 """The supplier's price on the trading page, and its effect."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from datetime import date, datetime

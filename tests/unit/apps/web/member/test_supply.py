@@ -1,7 +1,5 @@
 """Members' offers and contracts in an organiser's market, from the offer to the ending."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from datetime import date

@@ -1,7 +1,5 @@
 """Price limits, standing instructions and positions of members of a trading community."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from datetime import date

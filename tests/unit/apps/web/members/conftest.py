@@ -1,7 +1,5 @@
 """A copy of the served community, and a browser's way of submitting its forms."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from shutil import copytree, ignore_patterns
 

@@ -1,7 +1,5 @@
 """Invitations and the removal of accounts."""
 
-from __future__ import annotations
-
 from threading import Thread
 
 import pytest

@@ -1,7 +1,5 @@
 """The public application form, and the office's decision."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """Listing, adding, editing, importing and erasing members in the office's pages."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from tests.support import trading_community

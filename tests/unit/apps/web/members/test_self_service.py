@@ -1,7 +1,5 @@
 """A member's page with details and requests, and the office's queue."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from datetime import date
 from email import message_from_bytes, policy

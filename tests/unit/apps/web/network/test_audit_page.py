@@ -1,7 +1,5 @@
 """The auditor's page: values to compare, the replay, and the ledger download."""
 
-from __future__ import annotations
-
 import io
 import re
 import sqlite3

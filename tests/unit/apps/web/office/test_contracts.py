@@ -1,7 +1,5 @@
 """The organiser's pages: contracts signed on paper, and the settings of its market."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from datetime import date

@@ -1,7 +1,5 @@
 """Requests from forms: each takes effect once, and different ones wait in a queue."""
 
-from __future__ import annotations
-
 import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

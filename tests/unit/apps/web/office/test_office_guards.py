@@ -1,7 +1,5 @@
 """Guards of the office's pages, on a community with one invoiced month."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, time
 from pathlib import Path
 from shutil import copytree, ignore_patterns

@@ -1,7 +1,5 @@
 """Invalid passkey responses; `tests/services` tests valid ones in a browser."""
 
-from __future__ import annotations
-
 import json
 from base64 import urlsafe_b64encode
 

@@ -1,7 +1,5 @@
 """The manifest and icons with which browsers install the app on a home screen."""
 
-from __future__ import annotations
-
 import struct
 
 import pytest

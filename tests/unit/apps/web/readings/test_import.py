@@ -3,8 +3,6 @@
 The community has readings up to 1 December, and today is 3 December.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from datetime import date, datetime, timedelta

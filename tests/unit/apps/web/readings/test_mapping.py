@@ -1,7 +1,5 @@
 """Mapping the columns of meter files that name no known metering point."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from html import unescape

@@ -1,7 +1,5 @@
 """Copies of a sharing and a trading community, with the office signed in."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

@@ -1,7 +1,5 @@
 """Backups in the browser: schedule, download, checks and the to-do list."""
 
-from __future__ import annotations
-
 import io
 import shutil
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The copy in the browser: its target and state, and decisions about held and damaged files."""
 
-from __future__ import annotations
-
 import shutil
 import threading
 from datetime import timedelta

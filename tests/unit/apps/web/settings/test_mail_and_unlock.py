@@ -1,7 +1,5 @@
 """The stored mail password, the test message, and unlocking a server in the browser."""
 
-from __future__ import annotations
-
 from threading import Thread
 
 import pytest

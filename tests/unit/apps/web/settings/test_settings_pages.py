@@ -1,7 +1,5 @@
 """The settings tabs: fields, dated changes, rejections and the file's text."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from unittest.mock import patch

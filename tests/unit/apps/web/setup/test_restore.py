@@ -1,7 +1,5 @@
 """Restoring a community in the setup wizard, from a target's copy or from a backup's ZIP file."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import time

@@ -1,7 +1,5 @@
 """The setup wizard, from the printed link to the running community."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Invitations, passwords, sessions and rejected sign-ins."""
 
-from __future__ import annotations
-
 import pytest
 from tests.unit.apps.web.conftest import NAMES, PASSWORD, sign_in
 

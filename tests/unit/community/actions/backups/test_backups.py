@@ -1,7 +1,5 @@
 """Backups: verification, the guard after a restore, and retention."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import sqlite3

@@ -3,8 +3,6 @@
 Method: commands with answers typed in; the ledger, its audit and what was issued before stay good.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from pathlib import Path

@@ -82,7 +82,7 @@ def list_notices(net):
 
 
 def admit_newcomers(net, *names):
-    admit(net.office, TABLE + "".join(map(NEWCOMER.format, names, range(len(names)))))
+    admit(net.office, TABLE + "".join(map(NEWCOMER.format, names, range(len(names)), strict=True)))
 
 
 @contextmanager

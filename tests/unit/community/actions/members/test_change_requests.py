@@ -1,7 +1,5 @@
 """Members' change requests: their checks, the office's decision, and their effect on payments."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
 from shutil import copytree

@@ -1,7 +1,5 @@
 """Erasure leaves nothing of a member in the office's records but its id and number."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import zipfile

@@ -1,7 +1,5 @@
 """Saving settings that change the price of settled days."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

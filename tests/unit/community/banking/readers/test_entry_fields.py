@@ -34,7 +34,7 @@ def euros(tag, text, currency="EUR"):
 def test_camt_transaction_with_all_details(cents, role, own, name_path):
     references = {"AcctSvcrRef": "T1", "PmtInfId": "P1", "EndToEndId": "E1", "MndtId": "M1"}
     part = (
-        nest("Refs", "".join(map(nest, references, references.values())))
+        nest("Refs", "".join(map(nest, references, references.values(), strict=True)))
         + nest("RltdPties", party(role, "Ada \n M", ADA, name_path) + party(own, "", OWN))
         + nest("RltdAgts/DbtrAgt/Nm", "Bank")
         + nest("Svcr/Nm", "Branch")

@@ -1,7 +1,5 @@
 """Amounts per member beside the usual ones, and the rules for outliers."""
 
-from __future__ import annotations
-
 import random
 from datetime import timedelta
 

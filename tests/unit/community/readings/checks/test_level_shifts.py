@@ -1,7 +1,5 @@
 """Small factors, swaps and copied days, which only a run of days shows."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from random import Random

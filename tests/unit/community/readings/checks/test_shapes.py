@@ -1,7 +1,5 @@
 """The checks of readings' shapes, on deliveries of one day of one meter."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 from itertools import accumulate

@@ -1,7 +1,5 @@
 """A document that is translated for display reads as if it had been issued in that language."""
 
-from __future__ import annotations
-
 import ast
 from dataclasses import replace
 from datetime import date

@@ -3,8 +3,6 @@
 Method: two days on which something is fed in and taken at noon only, so that every sum is small.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """An exported member table is read again without a change."""
 
-from __future__ import annotations
-
 import zipfile
 
 import pytest

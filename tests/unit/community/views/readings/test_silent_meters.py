@@ -1,7 +1,5 @@
 """A market that bills devices shows which of them are silent, and since when."""
 
-from __future__ import annotations
-
 import shutil
 import tomllib
 from datetime import datetime

@@ -1,7 +1,5 @@
 """A small time-series file of solved flows: a feeder with PV and a battery."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Injection time series: layouts, batching, skipped snapshots and rejections."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

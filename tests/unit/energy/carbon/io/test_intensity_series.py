@@ -1,7 +1,5 @@
 """Published series of carbon intensity: units, times, gaps, and their recognition."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Solved-flow files, conversion of power flows from `grid`, and import intensities."""
 
-from __future__ import annotations
-
 import copy
 import json
 from dataclasses import replace

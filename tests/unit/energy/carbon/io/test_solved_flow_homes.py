@@ -3,8 +3,6 @@
 The feeder has three 400 V buses: the grid connection, then `near` and `far` with households.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Time-series files of solved flows: contents, batching and rejected input."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

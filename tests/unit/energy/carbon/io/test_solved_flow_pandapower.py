@@ -4,8 +4,6 @@ pandapower 3.5.6 solved `solved_pandapower.json`. It has a transformer with thre
 voltage-controlling generator, a DC line, an impedance, a ward, switches and an unsupplied load.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

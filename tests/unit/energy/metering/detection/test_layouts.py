@@ -1,7 +1,5 @@
 """Kinds of tables whose header or rows are easily misread."""
 
-from __future__ import annotations
-
 import pytest
 from tests.unit.energy.metering.detection.test_proposal import (
     COUNT,

@@ -1,7 +1,5 @@
 """Detection reads an unknown format correctly, or asks; each answer that it offers settles it."""
 
-from __future__ import annotations
-
 import random
 from datetime import datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Voting weights from scores: they are bounded, and unsafe weights never replace the old ones."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """The parts of the Ethereum study that run without a virtual machine."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

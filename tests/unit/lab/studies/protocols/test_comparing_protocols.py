@@ -1,7 +1,5 @@
 """The protocol comparison measures costs and simulates faults with real replicas."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Method: errors are read back out of forecasts of a flat day, then held against t
 statistics are over fixed seeds, so they give the same numbers everywhere.
 """
 
-from __future__ import annotations
-
 import msgspec
 import numpy as np
 import pytest

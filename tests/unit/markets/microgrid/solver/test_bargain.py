@@ -1,7 +1,5 @@
 """Properties of the bargaining solution on random windows, and its totals on example days."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import numpy as np

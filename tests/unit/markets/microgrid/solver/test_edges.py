@@ -1,7 +1,5 @@
 """Windows at the edge: nothing to trade, nothing to store, odd prices, ends out of reach."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from hypothesis import given, settings

@@ -1,7 +1,5 @@
 """Pairwise trade costs the same as pooled trade unless a pair's fee or limit binds."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import permutations
 

@@ -1,7 +1,5 @@
 """Solutions are feasible, certified optimal by their duals, and independent of the solver."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 
 import numpy as np

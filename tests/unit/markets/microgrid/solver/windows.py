@@ -1,7 +1,5 @@
 """Windows of microgrids to clear: the stand-in day, a plain microgrid to vary, and random ones."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

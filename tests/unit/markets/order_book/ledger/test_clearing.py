@@ -1,7 +1,5 @@
 """Trades become contracts of both sides with hand-computed amounts; other escrow is released."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 from tests.support.ledger_harness import (

@@ -1,7 +1,5 @@
 """A batch has the effect of its orders sent one by one, or none at all."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, UNIT, Bench

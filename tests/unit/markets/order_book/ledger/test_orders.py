@@ -1,7 +1,5 @@
 """An order escrows exactly its worst-case cost, which is released when the order ends."""
 
-from __future__ import annotations
-
 import pytest
 from tests.support.ledger_harness import (
     AUDITOR,

@@ -3,8 +3,6 @@
 Import 0.30, export 0.08, network fee 0.02 per kWh; every member starts with 10.
 """
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET, METERING, SLOT, UNIT, WAY, Bench

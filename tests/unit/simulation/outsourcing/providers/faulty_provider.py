@@ -1,7 +1,5 @@
 """A provider that misbehaves: `faulty_provider.py KIND`, on standard input and output."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Jobs with provider processes, both honest and with every kind of misbehaviour."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Messages between the grid operator and a provider, and their validation on both sides."""
 
-from __future__ import annotations
-
 import io
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """CSV files of a series are written atomically and do not depend on the size of the parts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Plots of carbon over time: plotted series, CSV data and gaps."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

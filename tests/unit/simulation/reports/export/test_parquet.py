@@ -1,7 +1,5 @@
 """Tables have the same columns in every format, and exist without rows."""
 
-from __future__ import annotations
-
 import dataclasses
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Operators see trade paths on pages and in tables; members cannot identify their neighbours."""
 
-from __future__ import annotations
-
 import dataclasses
 
 import pytest

@@ -1,7 +1,5 @@
 """JSON and CSV of a run: exact integers, the keys that other tools rely on."""
 
-from __future__ import annotations
-
 import csv
 import dataclasses
 import json

@@ -3,8 +3,6 @@
 Method: a run written by hand, its pages parsed as a browser reads them.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from datetime import date

@@ -1,7 +1,5 @@
 """A member's page shows local and certified shares, unless they reveal one neighbour's sales."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

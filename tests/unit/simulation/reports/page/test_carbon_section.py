@@ -1,7 +1,5 @@
 """Carbon output in the HTML report, the terminal and the tables."""
 
-from __future__ import annotations
-
 import csv
 import io
 from dataclasses import replace

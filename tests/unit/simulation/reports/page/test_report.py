@@ -4,8 +4,6 @@ Method: pages of small runs are parsed with the standard library's parser, as a 
 read them, and compared with numbers worked out by hand.
 """
 
-from __future__ import annotations
-
 import base64
 import copy
 import dataclasses

@@ -1,7 +1,5 @@
 """`community backup`, and the commands that recover a folder."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from pathlib import Path
 from typing import Annotated

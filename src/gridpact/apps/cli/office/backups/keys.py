@@ -1,7 +1,5 @@
 """`community key` and `community approve`: replace the key of the office or of a member."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """`community copy`: the encrypted copy of the office's records, on a target or at the partners."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 

@@ -1,7 +1,5 @@
 """`community restore`: a community from its target's copy or from a backup, in an empty folder."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from datetime import date, datetime

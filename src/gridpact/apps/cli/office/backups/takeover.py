@@ -1,7 +1,5 @@
 """`community deputy` and `takeover`, and a partner's rehearsal with `copy --extract`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The address, password and recovery code of a target, as a command gets them."""
 
-from __future__ import annotations
-
 import os
 import sys
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`community unrecorded`, `recover` and `reverse`: entries that only the ledger has."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from pathlib import Path
 from typing import Annotated

@@ -1,7 +1,5 @@
 """`community close` and `cancel`: issuing and cancelling documents."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from pathlib import Path
 from typing import Annotated

@@ -1,7 +1,5 @@
 """`community run`: a period's invoices, e-mails, SEPA files and backup in one step."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import typer

@@ -1,7 +1,5 @@
 """`community try`: a preview of the invoices, without a community's folder."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal

@@ -1,7 +1,5 @@
 """`community send`: documents to members, by e-mail."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Annotated
 

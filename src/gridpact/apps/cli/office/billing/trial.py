@@ -1,7 +1,5 @@
 """The output of `community close --dry-run --compare`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import typer

@@ -1,7 +1,5 @@
 """`community accountant`: the journal for DATEV and BMD, and their tables of accounts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated, Literal
 

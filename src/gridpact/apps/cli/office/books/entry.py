@@ -1,7 +1,5 @@
 """`community entry`: income and costs that have no invoice."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The commands `books`, `account`, `invoices` and `sales`, which read the books."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 

@@ -1,7 +1,5 @@
 """`community candidate` and `community join`: set up the folder of a partner validator."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Annotated

@@ -1,7 +1,5 @@
 """`community move` for a community on validators, which moves by proposal."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable
 from pathlib import Path

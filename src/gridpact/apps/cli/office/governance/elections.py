@@ -1,7 +1,5 @@
 """`community vote` and `community election`: members' choices of validators, and their result."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Annotated
 
 import typer

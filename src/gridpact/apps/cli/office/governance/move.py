@@ -1,7 +1,5 @@
 """`community move`: continue a community in another market, or on validators."""
 
-from __future__ import annotations
-
 import dataclasses
 import shlex
 from functools import partial

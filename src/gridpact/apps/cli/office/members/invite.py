@@ -1,7 +1,5 @@
 """`community invite`: a link with which a person chooses a password for the pages."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 from typing import Annotated, Literal

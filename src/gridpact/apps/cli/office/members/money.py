@@ -1,7 +1,5 @@
 """`community money` and `community supplier`: a member's summary and its supplier's prices."""
 
-from __future__ import annotations
-
 import sys
 from datetime import date, datetime
 from functools import partial

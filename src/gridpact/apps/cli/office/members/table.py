@@ -1,7 +1,5 @@
 """`community members` and `forget`: the member table, and the erasure of a member."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """`community bank`: SEPA files for the bank, and the booking of its statements."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any

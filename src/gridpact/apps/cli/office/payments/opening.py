@@ -1,7 +1,5 @@
 """`community opening`: the balances of members, bank accounts and cash on a day."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from pathlib import Path
 from typing import Annotated, Literal

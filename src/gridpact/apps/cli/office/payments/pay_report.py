@@ -1,7 +1,5 @@
 """The output of `community bank` about bank entries, as text and as JSON."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.payments.bookings import BookingOutcome

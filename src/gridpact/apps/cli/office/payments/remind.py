@@ -1,7 +1,5 @@
 """`community remind`: reminders for overdue invoices."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Annotated
 
 import typer

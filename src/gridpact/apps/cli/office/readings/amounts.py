@@ -1,7 +1,5 @@
 """The table of members' amounts that `import` and `try` print."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import typer

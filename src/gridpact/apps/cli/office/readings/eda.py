@@ -1,7 +1,5 @@
 """`community eda`: requests to an Austrian grid operator, and the state of metering points."""
 
-from __future__ import annotations
-
 import sys
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated

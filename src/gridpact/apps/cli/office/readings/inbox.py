@@ -1,7 +1,5 @@
 """`gridpact community inbox` and `formats`: unattended imports and the formats that allow them."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 from typing import Annotated

@@ -1,7 +1,5 @@
 """`community import`: meter files and the grid operator's reports."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`community import` in the folder of the witness."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import typer

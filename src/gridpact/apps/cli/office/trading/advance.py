@@ -1,7 +1,5 @@
 """`community advance`: move the clock of a stepped rehearsal."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """`community allowances`: choose a scheme of carbon allowances, and show members' figures."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Annotated
 

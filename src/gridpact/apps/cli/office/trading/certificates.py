@@ -1,7 +1,5 @@
 """`community certificates`: members' green certificates, and their statements."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 

@@ -1,7 +1,5 @@
 """`community instruct`: the standing instructions of a member's agent."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import typer

@@ -1,7 +1,5 @@
 """The options with which `community init` and `community move` found a market."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

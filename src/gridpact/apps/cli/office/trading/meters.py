@@ -1,7 +1,5 @@
 """`community meter`: the key with which a member's device signs its readings."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Annotated

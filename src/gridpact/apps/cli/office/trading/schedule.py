@@ -1,7 +1,5 @@
 """`community schedule`: a member's trades and plant operation that result from clearing."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import typer

@@ -1,7 +1,5 @@
 """`community standing`: members' scores, contracts, damages and fines."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated
 

@@ -1,7 +1,5 @@
 """`community terms`: show or change the prices and timetable of a trading community."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated
 

@@ -1,7 +1,5 @@
 """A raster of the occupied parts of a map, for placing labels and landscape where there is room."""
 
-from __future__ import annotations
-
 import cmath
 import math
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """One slot on a map: cable widths, arrows, homes and labels."""
 
-from __future__ import annotations
-
 import cmath
 import math
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Invented fields, woods and a stream, which fill the space that the streets leave."""
 
-from __future__ import annotations
-
 import cmath
 from random import Random
 from typing import NamedTuple

@@ -6,8 +6,6 @@ at the weighted mean of its neighbours. The straight form of such a drawing has 
 (Tutte 1963, "How to draw a graph"). A seeded search moves the pins until homes have the most room.
 """
 
-from __future__ import annotations
-
 import cmath
 import math
 from collections.abc import Sequence

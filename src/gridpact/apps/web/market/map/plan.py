@@ -1,7 +1,5 @@
 """The parts of a map that stay the same from slot to slot: roads, homes, names and landscape."""
 
-from __future__ import annotations
-
 import cmath
 import math
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Reduction of a grid model to a tree of streets that starts at its substation."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The page of one offer or contract, its PDF, and the steps that its parties take there."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

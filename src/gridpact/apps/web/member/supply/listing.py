@@ -1,7 +1,5 @@
 """The page that lists a member's plants, contracts and the offers that it can accept."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The form with which a producer offers a share of its feed-in."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

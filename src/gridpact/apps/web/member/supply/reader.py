@@ -1,7 +1,5 @@
 """The offers and contracts that a member may see, with their states and news."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import date, timedelta
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Signing of a member's action on a supply contract, and notification of the other party."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

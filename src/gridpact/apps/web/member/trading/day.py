@@ -1,7 +1,5 @@
 """A member's purchases or sales of one day, divided into trades, shared energy and the grid."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date

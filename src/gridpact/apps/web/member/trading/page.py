@@ -1,7 +1,5 @@
 """The trading page, and the addresses to which its forms are sent."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from functools import partial
 from typing import Any, Literal

@@ -1,13 +1,11 @@
 """A member's orders, trades and contracts in every kind of market, until their day is final."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from gridpact.core.codec import WireType
+from gridpact.core.codec import Wire
 from gridpact.core.model import Phase, Side, SlotContracts, SlotOrders, SlotState
 from gridpact.core.model.microgrids import Agreement, SlotBid
 from gridpact.ledger.kernel.key_parts import parse_start_s
@@ -108,7 +106,9 @@ class _Reader:
     def get_slot(self, start_s: int) -> SlotState | None:
         return self._view.get(slot_key(self._market, start_s), SlotState)
 
-    def _scan(self, namespace: str, wire_type: type[WireType]) -> dict[int, WireType]:
+    def _scan[WireType: Wire](
+        self, namespace: str, wire_type: type[WireType]
+    ) -> dict[int, WireType]:
         entries = self._view.scan(f"{namespace}/{self._member}/{self._market}/", wire_type)
         return {parse_start_s(key): value for key, value in entries.items()}
 

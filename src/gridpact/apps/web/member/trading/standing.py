@@ -1,7 +1,5 @@
 """A member's standing, as its trading page and the office show it."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from functools import partial
 from typing import Any

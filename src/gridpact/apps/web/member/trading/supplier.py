@@ -1,7 +1,5 @@
 """The trading page's main control: the prices of the member's own supplier, where they bind."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import date
 from itertools import takewhile

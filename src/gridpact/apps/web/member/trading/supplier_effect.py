@@ -1,7 +1,5 @@
 """The effect of a member's own supplier's prices on its latest days."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, timedelta
 from typing import NamedTuple

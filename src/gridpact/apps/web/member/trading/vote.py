@@ -1,7 +1,5 @@
 """The form with which a member backs a validator and casts its ballot."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar.exceptions import NotFoundException

@@ -1,7 +1,5 @@
 """The amounts of documents from the member's point of view, split so that they add up."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

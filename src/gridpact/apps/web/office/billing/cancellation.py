@@ -1,7 +1,5 @@
 """Cancellation of an invoice or credit note, after a confirmation."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from litestar import Response, get, post

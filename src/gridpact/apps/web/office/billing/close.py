@@ -1,7 +1,5 @@
 """The preview of a period's documents, and their issue."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The page for the logo and the texts on invoices, with a sample."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The issued documents of a period, one by one and in bulk."""
 
-from __future__ import annotations
-
 import io
 import zipfile
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Delivery of a period's documents by e-mail or on paper."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from litestar import post

@@ -1,7 +1,5 @@
 """The list of billing periods, each with its totals and its next step."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The addresses of a billing period's pages."""
 
-from __future__ import annotations
-
 from gridpact.apps.web.office.run_link import locate_run
 from gridpact.community.views.billing.periods import BillingPeriod
 

@@ -1,7 +1,5 @@
 """The open questions as entries of the to-do list, and the button that leaves one as it is."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 from urllib.parse import urlencode
 

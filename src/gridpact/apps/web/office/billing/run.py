@@ -1,7 +1,5 @@
 """The page of the monthly run: one approval, and then the month's steps with the bank."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from litestar import Response, get, post

@@ -1,7 +1,5 @@
 """The state of a monthly run for its page: the proposal before approval, and the steps after it."""
 
-from __future__ import annotations
-
 from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple

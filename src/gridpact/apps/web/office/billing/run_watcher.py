@@ -3,8 +3,6 @@
 It also tells the office of new requests, so that no member waits for the mail server.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager, suppress
 from datetime import date, datetime, timedelta

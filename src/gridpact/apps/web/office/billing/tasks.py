@@ -1,7 +1,5 @@
 """The billing section's entries of the office's to-do list."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

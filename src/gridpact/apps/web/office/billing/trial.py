@@ -1,7 +1,5 @@
 """The comparison of a period with a table from another billing program."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from urllib.parse import quote
 

@@ -1,7 +1,5 @@
 """The page of the ledger's entries that the office's records lack."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

@@ -1,7 +1,5 @@
 """The files for DATEV and BMD, and the pages that edit their tables of accounts."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import date
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The form for the accountant's numbers, which are stored in the table of accounts."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.framework.forms import Form

@@ -1,7 +1,5 @@
 """The files of a year's books, one by one and as a ZIP archive."""
 
-from __future__ import annotations
-
 import io
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING

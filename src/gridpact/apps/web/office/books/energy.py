@@ -1,7 +1,5 @@
 """The community's energy by month."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks

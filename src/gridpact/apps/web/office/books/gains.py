@@ -1,7 +1,5 @@
 """Page with each member's gain or loss from the community in recent periods."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from litestar import Response, get

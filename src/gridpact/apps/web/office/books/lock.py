@@ -1,7 +1,5 @@
 """The lock on a finished year."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, post

@@ -1,7 +1,5 @@
 """The cards about the bank account, which the overview and the reports share."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks

@@ -3,8 +3,6 @@
 The files are deleted before the response leaves, so each new attempt uploads them again.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The list of the holders of cooperative shares, with the form that changes them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from typing import Any, cast, get_args

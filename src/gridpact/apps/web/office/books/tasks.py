@@ -1,7 +1,5 @@
 """The office's task that leads through the end of a year, one step at a time."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.office.payments.amount_links import PATH

@@ -1,7 +1,5 @@
 """The report of a year, and its lists of invoices and of members' accounts."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The list of all offers and contracts, and its downloads."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 from urllib.parse import urlencode

@@ -1,7 +1,5 @@
 """Pages on which the organiser records the steps that members signed on paper."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """To-do items about the contracts of an organiser's market."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from gridpact.apps.web.office.contracts.listing import PATH

@@ -1,7 +1,5 @@
 """The values that have changed without a first day, as the page of corrections asks for them."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The page that asks about first days and about differences to invoices, and adds manual rows."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from litestar import Response, get, post

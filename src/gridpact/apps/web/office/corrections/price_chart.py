@@ -1,7 +1,5 @@
 """The chart of one price over the corrected periods: as it was invoiced, and as it is now."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from itertools import groupby
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The figures with which the pages show a planned correction."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 

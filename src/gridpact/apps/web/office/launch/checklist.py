@@ -1,7 +1,5 @@
 """The checklist for going live, whose states are computed from the folder and the server."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Pages that write, send and print a letter to all members."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

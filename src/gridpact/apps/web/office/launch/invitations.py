@@ -3,8 +3,6 @@
 A new link leaves earlier ones valid, so nothing that is already in the post is spoiled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime, time
 from functools import partial

@@ -1,7 +1,5 @@
 """The form for the legal notice, the privacy page and the terms on joining."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

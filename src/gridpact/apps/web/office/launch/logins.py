@@ -1,7 +1,5 @@
 """How far each member has come with its login."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from typing import Literal, NamedTuple
 

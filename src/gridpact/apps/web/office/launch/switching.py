@@ -1,7 +1,5 @@
 """The checklist for a community that comes from another billing program."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import Any
 

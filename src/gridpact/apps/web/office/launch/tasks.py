@@ -1,7 +1,5 @@
 """The to-do entries that lead to the checklists for switching and for going live."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from gridpact.apps.web.office.tasks import Task

@@ -1,7 +1,5 @@
 """Invitation links, shown on a page or sent by e-mail, and the routes that invite one member."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from typing import Any
 

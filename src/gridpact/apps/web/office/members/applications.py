@@ -1,7 +1,5 @@
 """Pages on which the office reviews, approves and rejects applications."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """The page on which the office reviews, approves and rejects a member's change request."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any, NamedTuple
 

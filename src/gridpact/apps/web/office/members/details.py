@@ -1,7 +1,5 @@
 """A member's page: data, metering points, mandate, energy, account and access."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """The page with a member's EDA messages, from which requests go to the grid operator."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, cast
 
 from litestar import Response, get, post

@@ -1,7 +1,5 @@
 """Pages that add a member, edit one, and end a membership."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

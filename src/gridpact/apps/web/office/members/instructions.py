@@ -1,7 +1,5 @@
 """The page that shows and changes the standing instructions of a member's agent."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """The page that replaces or suspends a member's key, and issues or revokes its meter's key."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any

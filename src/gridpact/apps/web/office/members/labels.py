@@ -1,7 +1,5 @@
 """Names of the values of a member's fields, as the pages show them."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 

@@ -1,7 +1,5 @@
 """The member list, with search, filters and pages."""
 
-from __future__ import annotations
-
 from calendar import monthrange
 from datetime import date, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """The section's address, and the lookup of the member that a path names."""
 
-from __future__ import annotations
-
 from litestar.exceptions import NotFoundException
 
 from gridpact.apps.web.framework.request_context import WebRequest, get_context

@@ -1,7 +1,5 @@
 """The form with a member's fields, which adding, editing and admitting an applicant share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Pages that export and erase a member's personal data."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The preview of an update: every field that changes, with its old and its new value."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The rows of the member list: each member's status, balance and energy, problems first."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime, timedelta

@@ -1,7 +1,5 @@
 """The office's pages on its members' standing."""
 
-from __future__ import annotations
-
 from litestar import Response, get
 from litestar.params import FromPath
 

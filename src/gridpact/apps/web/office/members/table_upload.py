@@ -1,7 +1,5 @@
 """Pages that export the member table, and import it after a preview."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any

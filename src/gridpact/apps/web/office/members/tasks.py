@@ -1,7 +1,5 @@
 """The members section's entries of the office's to-do list."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from gridpact.apps.web.office.members.lookup import PATH

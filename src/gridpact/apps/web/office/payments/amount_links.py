@@ -1,7 +1,5 @@
 """The label, the page and the next step of an open amount."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from gridpact.community.views.payments.open_amounts import OpenAmount, State

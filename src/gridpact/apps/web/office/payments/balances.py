@@ -1,7 +1,5 @@
 """The list of open amounts, and the page that settles one by cash, write-off or refund."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

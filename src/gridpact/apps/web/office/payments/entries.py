@@ -1,7 +1,5 @@
 """Pages that list the entries, show one, and undo its booking."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Entries as the pages list them."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.apps.web.office.payments.amount_links import PATH

@@ -1,7 +1,5 @@
 """Pages that preview, create, list, download and withdraw SEPA files."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from litestar import Response, get, post

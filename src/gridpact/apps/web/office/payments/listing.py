@@ -1,21 +1,17 @@
 """Search, filters and pages of a long table."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 from urllib.parse import quote, urlencode
 
 from gridpact.apps.web.framework.request_context import WebRequest
 from gridpact.core.text.translation import Message
 
 PAGE_ROWS = 50
-Row = TypeVar("Row")
 
 
 @dataclass(frozen=True, slots=True)
-class Listing(Generic[Row]):
+class Listing[Row]:
     """The rows that match a request's `q` and `filter`, and the `page` of them that is shown."""
 
     path: str
@@ -55,7 +51,7 @@ class Listing(Generic[Row]):
         return f"{self.path}?{query}" if query else self.path
 
 
-def build_listing(
+def build_listing[Row](
     request: WebRequest,
     rows: Sequence[Row],
     list_texts: Callable[[Row], Iterable[str]] = lambda _: (),

@@ -1,7 +1,5 @@
 """Pages that assign unmatched bank entries."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from litestar import Response, get, post

@@ -1,7 +1,5 @@
 """The page that enters members' opening balances, and the balances of bank and cash."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

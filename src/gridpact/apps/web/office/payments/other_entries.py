@@ -1,7 +1,5 @@
 """The fields of income and costs without an invoice, and the page that records a cash entry."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Form fields that ask the user how to parse a bank statement whose format is ambiguous."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.readers.options import CHOICES

@@ -1,7 +1,5 @@
 """Pages that preview, create, send and list payment reminders."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Pages that upload a bank statement, preview its bookings, write them and undo them."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Annotated, Any
 from urllib.parse import urlencode

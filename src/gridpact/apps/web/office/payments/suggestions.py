@@ -1,7 +1,5 @@
 """The invoices that an unmatched entry may pay, with the reasons."""
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 

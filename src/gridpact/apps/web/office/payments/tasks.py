@@ -1,7 +1,5 @@
 """The office's tasks about money."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.office.payments.amount_links import PATH, locate_amount

@@ -1,7 +1,5 @@
 """The page that records that the bank did not execute one payment of a SEPA file."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

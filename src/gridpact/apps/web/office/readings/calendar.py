@@ -1,7 +1,5 @@
 """A month of the completeness calendar, which `office/readings/calendar.html` lays out."""
 
-from __future__ import annotations
-
 from calendar import monthrange
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple

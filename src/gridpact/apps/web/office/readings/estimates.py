@@ -1,7 +1,5 @@
 """Filling of missing days with estimates, after a preview."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from urllib.parse import urlencode
 

@@ -1,7 +1,5 @@
 """Actions on the inbox's files and on the remembered formats."""
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING, NamedTuple
 

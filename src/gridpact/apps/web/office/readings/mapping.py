@@ -1,7 +1,5 @@
 """The page that maps the columns of a meter file to times and meters."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

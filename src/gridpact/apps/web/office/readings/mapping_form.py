@@ -1,7 +1,5 @@
 """Conversion between the column mapping form and a format profile."""
 
-from __future__ import annotations
-
 import dataclasses
 from contextlib import suppress
 from typing import TYPE_CHECKING

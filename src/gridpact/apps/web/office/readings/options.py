@@ -3,8 +3,6 @@
 Their values are restricted, because the setting `profile` could name any file on the server.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from zoneinfo import available_timezones
 

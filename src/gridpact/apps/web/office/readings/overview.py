@@ -1,7 +1,5 @@
 """The readings page: a month's completeness, the upload form and the inbox."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta

@@ -1,7 +1,5 @@
 """The page on which imported readings replace those of a member's device."""
 
-from __future__ import annotations
-
 from litestar import Response, get, post
 from litestar.params import FromQuery
 from litestar.response import Redirect

@@ -1,7 +1,5 @@
 """The readings section's entries of the office's to-do list."""
 
-from __future__ import annotations
-
 from datetime import date, datetime, timedelta
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Upload of meter files, their preview and their import."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 from urllib.parse import urlencode

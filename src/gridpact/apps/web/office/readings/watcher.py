@@ -1,7 +1,5 @@
 """Background work that fetches and imports the inbox's files, and bills a market's final days."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """The office's page for the terms of carbon allowances, with all members' figures."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

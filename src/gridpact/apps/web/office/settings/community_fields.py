@@ -1,7 +1,5 @@
 """Fields for the community's identity, bank account, billing and mail server."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import cache

@@ -1,7 +1,5 @@
 """Kinds of form controls, each of which shows a setting's value and reads it back."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import date

@@ -1,7 +1,5 @@
 """The steps that all settings pages share: show a form, check it and save it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, timedelta

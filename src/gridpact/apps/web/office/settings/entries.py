@@ -1,7 +1,5 @@
 """Pages that add, change and remove a fee, a tariff or a price by time of day."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from datetime import date

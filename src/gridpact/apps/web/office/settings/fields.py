@@ -1,7 +1,5 @@
 """Form fields that are bound to keys of the settings, and the changes that a form makes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date

@@ -1,7 +1,5 @@
 """The tabs for the community's identity, its sender details, billing, and the file itself."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The tab for the mail server, with its password and a test message."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from typing import Any

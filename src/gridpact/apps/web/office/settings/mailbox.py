@@ -1,7 +1,5 @@
 """The tab for the mailbox from which readings and bank statements are fetched."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The tab for a trading community's market terms, which are stored on its ledger."""
 
-from __future__ import annotations
-
 from datetime import date
 from functools import partial
 from typing import Any

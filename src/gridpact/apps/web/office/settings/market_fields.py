@@ -1,7 +1,5 @@
 """Fields for the way in which energy is allocated: sharing keys, market designs and terms."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from decimal import Decimal

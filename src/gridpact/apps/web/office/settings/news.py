@@ -1,7 +1,5 @@
 """The tab on which the office writes news for its members."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

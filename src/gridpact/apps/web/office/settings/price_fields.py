@@ -1,7 +1,5 @@
 """Fields for prices, fees, tariffs and prices by time of day."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import date

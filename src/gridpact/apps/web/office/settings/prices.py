@@ -1,7 +1,5 @@
 """The tab for prices, which also lists fees, tariffs and prices by time of day."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from litestar import Response, get, post

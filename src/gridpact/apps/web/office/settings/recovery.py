@@ -1,7 +1,5 @@
 """The page on which the recovery code replaces a lost passphrase, and with it the office's key."""
 
-from __future__ import annotations
-
 from asyncio import get_running_loop
 from typing import Any
 

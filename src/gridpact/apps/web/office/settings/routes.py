@@ -1,7 +1,5 @@
 """Routes of the settings pages."""
 
-from __future__ import annotations
-
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.settings import (

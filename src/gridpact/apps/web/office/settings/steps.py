@@ -1,7 +1,5 @@
 """The history of dated settings, and the withdrawal of a change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 from typing import Any, NamedTuple

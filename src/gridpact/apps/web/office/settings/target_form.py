@@ -1,7 +1,5 @@
 """The fields that name the target of a copy, which `components/target.html` shows."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from gridpact.apps.web.framework.forms import Form

@@ -1,7 +1,5 @@
 """To-do items about the settings, the copy, backups and the server's disk."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Iterator

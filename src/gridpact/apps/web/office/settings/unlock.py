@@ -1,7 +1,5 @@
 """The page on which the office gives the passphrase to a server that started without it."""
 
-from __future__ import annotations
-
 from asyncio import get_running_loop
 from typing import Any
 

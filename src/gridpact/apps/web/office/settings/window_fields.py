@@ -1,7 +1,5 @@
 """Fields for the price windows of a market, which a form reads into the term `time_of_day`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,8 +1,7 @@
 """Archiving of the closed periods whose days have all ended."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
+from itertools import batched
 from typing import TYPE_CHECKING
 
 from gridpact.community.office import MARKET, Task
@@ -25,8 +24,8 @@ PIECES_PER_BLOCK = 32
 def archive_periods(office: Office, key: SigningKey, periods: Collection[str]) -> None:
     """Move closed periods and their ended days out of the live state."""
     tasks = list(_plan(office, periods))
-    for first in range(0, len(tasks), PIECES_PER_BLOCK):
-        office.write(tasks[first : first + PIECES_PER_BLOCK], key)
+    for batch in batched(tasks, PIECES_PER_BLOCK):
+        office.write(batch, key)
 
 
 def _plan(office: Office, periods: Collection[str]) -> Iterator[Task]:

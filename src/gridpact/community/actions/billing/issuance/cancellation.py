@@ -1,7 +1,5 @@
 """Cancellation of a document by another one, which has its own number."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import TYPE_CHECKING
 

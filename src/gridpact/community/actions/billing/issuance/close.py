@@ -1,7 +1,5 @@
 """Closing of a billing period: the checks before it, and the drafts of its documents."""
 
-from __future__ import annotations
-
 import dataclasses
 from datetime import date, timedelta
 from typing import TYPE_CHECKING

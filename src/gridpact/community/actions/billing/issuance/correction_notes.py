@@ -1,7 +1,5 @@
 """The layout of drafts with corrections, and the reasons that they state."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Drafts as releases up to 0.7 wrote them, so that their lost documents get the ledger's hashes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Nothing changes until every PDF exists. After that, a command that was killed is
 running it again, so no number is issued twice or left out.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING

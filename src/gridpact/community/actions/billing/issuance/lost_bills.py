@@ -4,8 +4,6 @@ They are made by the same code as the originals, so with the same records, date 
 their documents have the hashes that are on the ledger.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The sources from which a lost document is known again: its PDF, or a draft with its hash."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """The changes that recovered documents make to the stored manual rows."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing.issue_log import issued_documents

@@ -1,7 +1,5 @@
 """A member's invoice for its consumption and its credit note for its feed-in."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date

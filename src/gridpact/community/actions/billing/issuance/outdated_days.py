@@ -1,7 +1,5 @@
 """Days that a close settles again, because members, prices or readings have changed since."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.billing.changed_amounts import corrections

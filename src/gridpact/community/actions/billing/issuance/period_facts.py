@@ -1,7 +1,5 @@
 """The life of a period's facts: recorded at its close, corrected by a replacement, made final."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace

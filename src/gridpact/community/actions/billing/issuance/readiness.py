@@ -1,7 +1,5 @@
 """Whether `close` would work for the periods that have all their readings."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.billing.issuance.close import preview

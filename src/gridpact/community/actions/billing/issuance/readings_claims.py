@@ -1,7 +1,5 @@
 """The statement of a draft on who confirmed its readings."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing.bill_items import get_day

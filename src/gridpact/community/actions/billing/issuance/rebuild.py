@@ -1,7 +1,5 @@
 """Reconstruction of a lost `issued.json` in a folder of format 1, which has no other record."""
 
-from __future__ import annotations
-
 import dataclasses
 import shutil
 from contextlib import closing

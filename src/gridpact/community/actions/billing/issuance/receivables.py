@@ -4,8 +4,6 @@ A document sets off what is open, its corrections lower a write-off, and its can
 one. The rest of issuing knows nothing of these.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING

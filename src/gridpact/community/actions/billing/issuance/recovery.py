@@ -4,8 +4,6 @@ They are stored in the order of their issue, each member's one after the other, 
 depends on the earlier ones. Their proofs and check codes are made anew.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial

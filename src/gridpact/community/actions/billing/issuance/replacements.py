@@ -1,7 +1,5 @@
 """Documents that replace cancelled ones."""
 
-from __future__ import annotations
-
 import dataclasses
 from functools import cache, partial
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The proof that drafts bill exactly the ledger's lines, fees, manual rows, VAT and rounding."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING, get_args
 

@@ -1,7 +1,5 @@
 """The wording of a direct debit mandate, and the approval or rejection of an application."""
 
-from __future__ import annotations
-
 from gridpact.community.actions.members.registration.editing import Edit, plan_edit
 from gridpact.community.actions.members.registration.field_reader import REQUIRED
 from gridpact.community.actions.members.registration.update import apply_update

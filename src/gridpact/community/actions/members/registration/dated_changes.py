@@ -1,7 +1,5 @@
 """The first days of an edited member's VAT status, fee group, and terms of its points."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Adding or changing one member, with the checks and the registration of a member table."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import NamedTuple

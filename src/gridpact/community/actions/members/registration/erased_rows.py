@@ -3,8 +3,6 @@
 Erasure keeps nothing for this purpose, so the only evidence is in the retained invoices.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Validation of one member's fields by the member table's parsers, with errors at the field."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

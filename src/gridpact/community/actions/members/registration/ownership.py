@@ -1,7 +1,5 @@
 """The mark of the community's own metering points, which has no first day."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The e-mails by which members notice that somebody else has used their sign-in."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime, timedelta

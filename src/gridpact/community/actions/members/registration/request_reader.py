@@ -1,7 +1,5 @@
 """Validation of a member's change request, with the rules of the office's member form."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, timedelta
 

@@ -1,7 +1,5 @@
 """The edit that approves a change request, and the findings that the office reads first."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 

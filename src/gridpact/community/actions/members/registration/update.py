@@ -1,7 +1,5 @@
 """Reading a member table into the office's database and the ledger."""
 
-from __future__ import annotations
-
 from datetime import date
 from functools import cache
 from types import MappingProxyType

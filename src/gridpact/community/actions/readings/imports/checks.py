@@ -1,7 +1,5 @@
 """The findings on an import, which commands and pages show and for which the inbox holds a file."""
 
-from __future__ import annotations
-
 from gridpact.community.actions.billing.changed_amounts import note_further_corrections
 from gridpact.community.actions.readings.imports.devices import check_differences, note_replacements
 from gridpact.community.actions.readings.imports.records import differences_file

@@ -1,7 +1,5 @@
 """The part of an import that concerns the readings of members' devices, if a market bills them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

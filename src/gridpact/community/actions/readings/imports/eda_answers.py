@@ -1,7 +1,5 @@
 """Recording of the EDA answers and the gateway's error reports in the inbox."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.succession.rehearsal import is_copy

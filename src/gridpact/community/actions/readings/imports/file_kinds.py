@@ -1,7 +1,5 @@
 """The choice between the two readers of an imported file: meter readings or carbon intensities."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.members.directory import read_people

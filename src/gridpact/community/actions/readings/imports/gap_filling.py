@@ -1,7 +1,5 @@
 """Estimates for missing days without an import."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 

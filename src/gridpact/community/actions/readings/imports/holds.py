@@ -1,7 +1,5 @@
 """The reasons for which the inbox leaves files to a person."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.readings.imports import importer

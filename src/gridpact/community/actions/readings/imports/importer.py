@@ -1,7 +1,5 @@
 """Import meter files: find readings that are new or differ, and the days to settle with them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import date
 from functools import partial

@@ -1,7 +1,5 @@
 """The import of the files in a community's inbox, unless they need a person's decision."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import date

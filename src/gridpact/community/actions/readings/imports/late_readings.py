@@ -1,7 +1,5 @@
 """Readings of days that have ended, which an import leaves out."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 

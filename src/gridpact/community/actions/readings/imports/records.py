@@ -1,7 +1,5 @@
 """The files beside the ledger in which an import records its other results."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Detection of repeated messages that are needed again."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.readings.imports.importer import import_of

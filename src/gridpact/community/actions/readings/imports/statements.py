@@ -1,7 +1,5 @@
 """The booking of the bank statements in the inbox, unless they need a person's decision."""
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import suppress
 from typing import TYPE_CHECKING

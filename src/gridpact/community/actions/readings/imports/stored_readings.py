@@ -1,7 +1,5 @@
 """Compare an import's readings with the stored ones, and add the doubts to its plan."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

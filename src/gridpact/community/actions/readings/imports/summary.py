@@ -1,7 +1,5 @@
 """The sums, gaps and notes with which an import describes its readings."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date, datetime
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The plan of an import, which commands, pages and the inbox show before they apply it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.findings import Finding

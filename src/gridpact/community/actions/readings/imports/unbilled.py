@@ -1,7 +1,5 @@
 """The parts of grid operators' messages that are recorded or set aside instead of billed."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 

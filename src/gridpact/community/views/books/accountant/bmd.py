@@ -1,7 +1,5 @@
 """The file of bookings that BMD NTCS imports (BuErf, with named columns). Source: [BMD]."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING
 

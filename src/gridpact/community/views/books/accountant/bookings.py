@@ -4,8 +4,6 @@ The journal posts a voucher's VAT in a row of its own. DATEV and BMD post VAT th
 key on the amount that bears it, so exporting that row as well would book the VAT twice.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """Text and amounts as both programs read them."""
 
-from __future__ import annotations
-
 import unicodedata
 from datetime import date
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The DATEV format's batch of bookings (EXTF Buchungsstapel), version 12. Source: [DATEV]."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The file for the accountant's program, for a year or a month."""
 
-from __future__ import annotations
-
 import re
 from calendar import monthrange
 from dataclasses import dataclass, replace

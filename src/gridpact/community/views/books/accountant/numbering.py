@@ -1,7 +1,5 @@
 """The account numbers and the tax key of each booking."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.journal import Account

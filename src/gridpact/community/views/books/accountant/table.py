@@ -3,8 +3,6 @@
 Source: [DATEVKEYS] and [BMD] for the keys, and [CHARTS] for the included tables.
 """
 
-from __future__ import annotations
-
 import re
 from difflib import get_close_matches
 from pathlib import Path

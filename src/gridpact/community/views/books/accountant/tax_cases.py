@@ -1,7 +1,5 @@
 """Amounts together with their VAT and their tax case, which the table of accounts gives a key."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple
 

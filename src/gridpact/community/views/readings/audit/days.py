@@ -1,7 +1,5 @@
 """The comparison of one billed day with the values in a cash auditor's files."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 

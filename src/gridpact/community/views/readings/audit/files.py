@@ -1,7 +1,5 @@
 """Reading a cash auditor's meter files, and comparing all their days. Nothing is stored."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The rule by which a member's own device differs from the billed readings."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from enum import IntEnum
 from math import lcm

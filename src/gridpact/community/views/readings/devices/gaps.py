@@ -1,7 +1,5 @@
 """The estimates that a market bills for its devices, as long as no file has replaced them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The question about a lasting difference between a member's device and the billed readings."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Without a market, the web server stores them in a file. In a market they are tra
 payloads outlive the slots in the ledger's state.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from bisect import bisect_left
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Differences between imported readings and the devices' readings that a market bills instead."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
@@ -49,7 +47,7 @@ class ReplaceableDay(NamedTuple):
     @property
     def differs(self) -> bool:
         """Whether the difference is larger than that of two accurate meters."""
-        return any(map(exceeds_tolerance, self.file_wh, self.device_wh))
+        return any(map(exceeds_tolerance, self.file_wh, self.device_wh, strict=True))
 
     @property
     def label(self) -> str:

@@ -3,8 +3,6 @@
 Estimates fill a silent meter's slots, so no gap shows it. This view asks who signed the readings.
 """
 
-from __future__ import annotations
-
 from datetime import date, datetime, timedelta
 from itertools import chain, takewhile
 from typing import TYPE_CHECKING, Literal, NamedTuple, get_args

@@ -1,7 +1,5 @@
 """A member's use of the web app: it accepts its invitation, votes and reads its limits."""
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

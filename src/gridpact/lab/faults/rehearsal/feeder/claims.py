@@ -1,7 +1,5 @@
 """The claims of the rehearsal on a weak feeder, each decided by observations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

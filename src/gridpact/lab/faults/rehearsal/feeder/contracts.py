@@ -7,8 +7,6 @@ buyers with several contracts fulfil them, all readings are measured and within 
 only the last day is corrected.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
@@ -118,7 +116,7 @@ class ContractRecomputation(Recomputation):
         """Contract the overlap of an acceptance and the unsold energy of its offer."""
         seller, price = acceptance.seller, acceptance.price_micro_per_kwh
         unsold_wh = self._offers[seller, first_s]
-        for hour, energy_wh in enumerate(map(min, unsold_wh, acceptance.energy_wh)):
+        for hour, energy_wh in enumerate(map(min, unsold_wh, acceptance.energy_wh, strict=False)):
             if energy_wh:
                 unsold_wh[hour] -= energy_wh
                 bid = Order(buyer, BUY, price, price, energy_wh)

@@ -1,7 +1,5 @@
 """Five members on a weak feeder: their table, their energy, and the power flow that it causes."""
 
-from __future__ import annotations
-
 import importlib
 import math
 import warnings

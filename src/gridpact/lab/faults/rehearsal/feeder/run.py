@@ -1,7 +1,5 @@
 """Runs the rehearsal on a weak feeder at a speed that the machine can follow, and checks it."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib.util
 import shutil

@@ -4,8 +4,6 @@ The validators' clock cannot be paused. If a step misses its market time, the sc
 `TooSlowError`, and the caller starts again on a slower clock.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 It reads a JSON line with a log file and arguments for each command, and prints the exit code.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """`gridpact community` as a treasurer uses it."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

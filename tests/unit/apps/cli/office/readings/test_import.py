@@ -1,7 +1,5 @@
 """`community import`, `formats` and `inbox` as users run them, with and without a terminal."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

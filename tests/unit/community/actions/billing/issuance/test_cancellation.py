@@ -1,7 +1,5 @@
 """Documents are taken back, and others take their place: no energy is billed twice, or never."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, date, datetime, timedelta
 

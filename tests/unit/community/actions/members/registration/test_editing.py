@@ -1,7 +1,5 @@
 """Adding, changing and admitting single members."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime
 from shutil import copytree
 

@@ -1,7 +1,5 @@
 """A member table reports and writes only what it changes."""
 
-from __future__ import annotations
-
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, day_file, join, new_office, take
 
 from gridpact.community.actions.members.registration.update import update_of

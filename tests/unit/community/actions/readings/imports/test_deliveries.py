@@ -1,7 +1,5 @@
 """Grid operators' messages reach the inbox in pieces and in any order."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

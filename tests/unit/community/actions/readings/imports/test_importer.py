@@ -1,7 +1,5 @@
 """Gross values, overridden units, skipped days and repeated files."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

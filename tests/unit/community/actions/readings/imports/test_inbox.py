@@ -1,7 +1,5 @@
 """The inbox imports unremarkable files unattended and holds all others."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Every message of a grid operator is billed, recorded or set aside, and totals are checked."""
 
-from __future__ import annotations
-
 import io
 import zipfile
 from datetime import UTC, date, datetime, timedelta

@@ -1,7 +1,5 @@
 """The forms that choose the copy's target, and that decide about held and damaged files."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

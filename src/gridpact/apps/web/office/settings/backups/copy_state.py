@@ -1,7 +1,5 @@
 """The state of a community's copies, for their page, the to-do list and the checklist."""
 
-from __future__ import annotations
-
 import time
 from datetime import datetime, tzinfo
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The page with the copy, the backups and the reminder that follows a restore."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import suppress
 from datetime import datetime

@@ -1,7 +1,5 @@
 """The schedule of backups, and the server's threads that make them and the target's copy."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, nullcontext
 from datetime import datetime, time

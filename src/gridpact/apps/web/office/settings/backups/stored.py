@@ -1,7 +1,5 @@
 """Downloading stored backups, and checking them and uploaded ones."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path
