@@ -74,10 +74,10 @@ SCENARIO = {
 }
 
 
-@pytest.mark.parametrize(("rule", "price"), [("price", 100_000), ("match", 200_000)])
+@pytest.mark.parametrize(("rule", "price"), [("price", 0.10), ("match", 0.20)])
 def test_an_annotated_rule_clears_orders(rule, price):
-    trades = gridpact.clear(USER[rule], ORDERS, retail=0.35, feed_in=0.08).trades
-    assert trades.select("energy_wh", "price_micro_per_kwh").rows() == [(1000, price)]
+    trades = gridpact.clear(USER[rule], ORDERS, retail=0.35, feed_in=0.08)["trades"]
+    assert trades.select("energy_kwh", "price_per_kwh").rows() == [(1, price)]
 
 
 @pytest.mark.parametrize("strategy", [USER["keep_margin"], USER["Margins"]([1])])
