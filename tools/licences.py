@@ -30,7 +30,10 @@ PERMISSIVE = frozenset(
         "MIT-CMU",
         "PSF-2.0",
         "Public Domain",
+        "Python-2.0",
         "Zlib",
+        "blessing",  # SQLite's dedication to the public domain
+        "bzip2-1.0.6",
     }
 )
 COPYLEFT = frozenset(

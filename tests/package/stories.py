@@ -1,4 +1,4 @@
-"""The Debian packages in dist, on booted machines without the internet: `make try-package`.
+"""The Debian package in dist, on booted machines without the internet: `make try-package`.
 
 A machine's journal stays in NAME/changes/root/journal.log, in pytest's temporary folder.
 """
@@ -24,13 +24,15 @@ from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.keyboard_user import KeyboardUser
 from tests.support.waiting import HANG_S
 
+from gridpact.apps.cli.output import EXIT_BAD_INPUT
 from gridpact.community.actions.backups.before_update import locate_update_backup
 from gridpact.community.backups.targets import local_state
 from gridpact.core.version import __version__
 
 ROOT = Path(__file__).parents[2]
 RELEASE = ROOT / "tests/released/42ac1a97"  # 0.3.2
-INSTALL = "apt-get install -qq -o Dpkg::Use-Pty=0 --reinstall ./gridpact.deb"
+INSTALL = "apt-get install -qq -o Dpkg::Use-Pty=0 --reinstall ./gridpact_*.deb"
+PYTHON = "/usr/lib/gridpact/bin/python -I"
 RUN = "gridpact server run sonnfeld community"
 SECRET = {"GRIDPACT_PASSPHRASE": walkthrough.PASSPHRASE}
 CADDY_ROOT = "/var/lib/caddy/.local/share/caddy/pki/authorities/local/root.crt"
@@ -40,6 +42,11 @@ import json, pathlib, sys
 from gridpact.operations.view import read_ledger
 with read_ledger(pathlib.Path(sys.argv[1])) as view:
     print(json.dumps({key: wh for key in view.keys("slot/") if (wh := view.value(key).traded_wh)}))
+"""
+CONNECT = """
+from http.client import HTTPSConnection
+from gridpact.core.tls import create_tls_context
+HTTPSConnection("sonnfeld.test", context=create_tls_context()).connect()
 """
 
 Boot = Callable[[str, list[Path]], Machine]
@@ -62,11 +69,6 @@ def debian(request: pytest.FixtureRequest) -> Path:
     return Path(os.environ["DEBIAN_ROOTS"], request.param)
 
 
-def find_package(release: str) -> Path:
-    (package,) = ROOT.glob(f"dist/*+deb{release}_*.deb")
-    return package
-
-
 @pytest.fixture(scope="module")
 def fresh(debian: Path, tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
     """Return the layers of a server with the package's file, and Caddy's own certificates."""
@@ -74,7 +76,8 @@ def fresh(debian: Path, tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
     for folder in ("root", "etc/caddy"):
         (layer / folder).mkdir(parents=True)
     (layer / "root").chmod(0o700)
-    shutil.copy(find_package(debian.name), layer / "root/gridpact.deb")
+    (package,) = ROOT.glob("dist/gridpact_*.deb")
+    shutil.copy(package, layer / "root")
     (layer / "etc/caddy/Caddyfile").write_text("{\n\tlocal_certs\n\tskip_install_trust\n}\n")
     hosts = [f"10.0.0.{n} {name}.test\n" for n, name in enumerate(("sonnfeld", *PARTNERS), 1)]
     (layer / "etc/hosts").write_text("".join(["127.0.0.1 localhost\n", *hosts]))
@@ -83,11 +86,11 @@ def fresh(debian: Path, tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
 
 @pytest.fixture(scope="module")
 def installed(fresh: list[Path], tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
-    """Install the package once, and return the layers of that server."""
+    """Install the package once on a server without Python, and return that server's layers."""
     machine = Machine(tmp_path_factory.mktemp("installed"), fresh)
     try:
         machine.boot()
-        machine.run(INSTALL)
+        machine.run(f"apt-get purge -qq 'python3*-minimal'; {INSTALL}")
     finally:
         machine.power_off()
     (machine.folder / "changes/etc/machine-id").write_text("")  # Each copy then gets its own.
@@ -355,34 +358,55 @@ def test_the_service_lets_go_of_its_backup_disk_and_finds_it_again(
     assert "https://sonnfeld.test/" in server.run(f"{RUN} invite sonnfeld eve --role auditor")
 
 
-@pytest.mark.parametrize("debian", ["12"], indirect=True, ids=["debian12"])
-def test_a_community_survives_the_upgrade_of_debian(
-    debian: Path, installed: list[Path], boot: Boot
+def test_a_community_survives_the_upgrade_from_debians_python(
+    debian: Path, fresh: list[Path], boot: Boot
 ) -> None:
-    server = boot("server", [debian.with_name("upgrade"), *installed])
+    server = boot("server", fresh)
+    (former,) = debian.with_name("former").glob(f"gridpact_0.7.0+deb{debian.name}_*.deb")
+    shutil.copy(former, server.locate("."))  # Users may leave it beside the new file.
+    server.run(f"apt-get install -qq -o Dpkg::Use-Pty=0 ./{former.name}")
     folder = add_released_community(server)
+    wait_for_site(server, "sonnfeld")
+    assert server.list_communities()["sonnfeld"]["version"] == "0.7.0"
     documents = hash_files(server, f"{folder}/documents")
-    assert "Debian" not in server.run("gridpact server list")
 
-    options = "-qq --no-install-recommends -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confold"
-    server.run(f"apt-get dist-upgrade {options}", DEBIAN_FRONTEND="noninteractive")
+    server.run("apt install --yes -o Dpkg::Use-Pty=0 ./gridpact_*.deb")
+    wait_for_site(server, "sonnfeld")
+    community = server.list_communities()["sonnfeld"]
+    assert (community["version"], community["health"]) == (__version__, "ok")
+    assert server.run("ls -d /usr/lib/gridpact/lib/python*").count("\n") == 1
+
+    server.run("apt-get purge -qq 'python3*-minimal'")
     server.restart()
     wait_for_site(server, "sonnfeld")
-    assert "Debian 12" in server.run("gridpact server list")
-
-    shutil.copy(find_package("13"), server.locate("gridpact.deb"))
-    server.run(f"{INSTALL}; apt-get purge {options} python3.11-minimal")
-    wait_for_site(server, "sonnfeld")
-    assert "Debian" not in server.run("gridpact server list")
-    assert not server.locate("/usr/lib/gridpact/lib/python3.11").exists()
     assert hash_files(server, f"{folder}/documents") == documents
-    bill_october(server, folder)
+    bill_october(server, folder)  # This needs the passphrase that the former release has stored.
+
+
+def test_an_authority_that_is_added_to_the_system_is_trusted(
+    installed: list[Path], boot: Boot
+) -> None:
+    server = boot("server", installed)
+    server.run("gridpact server add sonnfeld --url https://sonnfeld.test")
+    wait_for_site(server, "sonnfeld")
+    connect = f'{PYTHON} -c "$CODE"'
+    assert "CERTIFICATE_VERIFY_FAILED" in server.try_run(connect, CODE=CONNECT).stderr
+    server.run(f"cp {CADDY_ROOT} /usr/local/share/ca-certificates/own.crt; update-ca-certificates")
+    server.run(connect, CODE=CONNECT)
+
+
+def test_a_time_zone_that_only_the_system_has_is_known(installed: list[Path], boot: Boot) -> None:
+    server = boot("server", installed)
+    found = "gridpact community init sonnfeld --name Sonnfeld --time-zone Test/Sonnfeld"
+    assert server.try_run(found, **SECRET).returncode == EXIT_BAD_INPUT
+    server.run("echo 'Zone Test/Sonnfeld 1:00 - SFT' | zic -")
+    server.run(found, **SECRET)
 
 
 def read_trades(machine: Machine) -> dict[str, int]:
     """Return the traded energy in Wh by slot, from a validator's own ledger."""
     name = machine.folder.name
-    python = f"runuser -u gridpact-{name} -- /usr/lib/gridpact/bin/python -I"
+    python = f"runuser -u gridpact-{name} -- {PYTHON}"
     ledger = f"/var/lib/gridpact-{name}/{name}/ledger"
     return json.loads(machine.run(f'{python} -c "$CODE" {ledger}', CODE=PRINT_TRADES))
 

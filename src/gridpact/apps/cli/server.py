@@ -140,14 +140,13 @@ def list_(as_json: Json = False) -> None:
     Example: `gridpact server list`
     """
     from gridpact.apps.cli.output import print_json
-    from gridpact.apps.server.overview import check_release, format_overview, read_overview
+    from gridpact.apps.server.overview import format_overview, read_overview
 
     rows = read_overview()
-    warnings = check_release()
     if as_json:
-        print_json({"communities": rows, "warnings": warnings})
+        print_json({"communities": rows})
     else:
-        typer.echo("\n".join([*format_overview(rows), *(f"! {text}" for text in warnings)]))
+        typer.echo("\n".join(format_overview(rows)))
 
 
 def update() -> None:

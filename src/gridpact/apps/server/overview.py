@@ -1,35 +1,12 @@
 """The list of a server's instances, with the state of their folders and services."""
 
-import platform
-import sys
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 from gridpact.apps.server.instance import Instance, list_instances
 from gridpact.apps.server.services import read_property
 from gridpact.apps.server.users import run_task
 from gridpact.core.errors import GridpactError
-
-RELEASE_FILE = Path(sys.prefix, "debian-release")
-"""The file in which the Debian package names the release that it was built for."""
-
-
-def check_release() -> list[str]:
-    """Return a warning if the package was built for another release than this machine's."""
-    if not RELEASE_FILE.exists():
-        return []
-    built_for = RELEASE_FILE.read_text("utf-8").strip()
-    system = platform.freedesktop_os_release()
-    if system.get("VERSION_ID", "sid") == built_for:
-        return []
-    # An upgrade of Debian leaves the former Python installed, so nothing else shows the mismatch.
-    warning = (
-        f"This package was built for Debian {built_for}, but the server runs "
-        f"{system['PRETTY_NAME']}, where its Python may get no security updates. "
-        "Install the package for this release; see `gridpact manual upgrading`."
-    )
-    return [warning]
 
 
 def read_overview() -> list[dict[str, Any]]:

@@ -2,7 +2,6 @@
 
 import json
 import os
-import platform
 import socket
 from base64 import b64encode
 from contextlib import ExitStack, nullcontext
@@ -18,7 +17,6 @@ from gridpact.apps.server import (
     caddy,
     communities,
     instance,
-    overview,
     passphrases,
     services,
     users,
@@ -193,18 +191,6 @@ def test_a_command_gets_the_address_and_a_stored_passphrase_that_fits(
     assert variables[PUBLIC_URL] == "https://werk.localhost"
     assert variables.get(PASSPHRASE) == passed
     assert bool(result.stderr) == warns
-
-
-@pytest.mark.parametrize(("built_for", "count"), [(None, 0), ("13", 0), ("12", 1)])
-def test_the_list_warns_of_another_releases_package(werk, tmp_path, monkeypatch, built_for, count):
-    werk.settings_file.unlink()
-    system = {"VERSION_ID": "13", "PRETTY_NAME": "Debian 13"}
-    monkeypatch.setattr(platform, "freedesktop_os_release", lambda: system)
-    monkeypatch.setattr(overview, "RELEASE_FILE", tmp_path / "debian-release")
-    if built_for:
-        overview.RELEASE_FILE.write_text(f"{built_for}\n")
-    result = CliRunner().invoke(app, "server list --json")
-    assert len(json.loads(result.stdout)["warnings"]) == count
 
 
 def begin_move(werk):
