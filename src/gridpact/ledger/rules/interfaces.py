@@ -24,7 +24,7 @@ from gridpact.ledger.settlement.readings import metered_net_wh
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import Board, Delivery
 
-RULES_VERSION = 10
+RULES_VERSION = 11
 """Latest version of the rules, which determines the available transactions and mechanisms."""
 SIMULATION_RULES = 5
 """Version of the chains of experiments, and the oldest one for a scenario of version 1."""
