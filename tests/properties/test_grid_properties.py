@@ -44,7 +44,7 @@ from gridpact.energy.grid.csv_folder import load_csv_folder
 from gridpact.energy.grid.pandapower_json import load_pandapower_json
 from gridpact.energy.grid.pgm_json import load_pgm_json
 
-CASES = Path(__file__).resolve().parents[2] / "cases" / "grid"
+CASES = Path(__file__).resolve().parents[1] / "grid_cases"
 SAME_PU = 1e-9
 """Voltage tolerance between equivalent networks, for rounding and the solver's last step."""
 SLOT_S = 900

@@ -180,7 +180,7 @@ def test_microgrid_bargains(installation):
 
 
 def test_outsourcing_traces_a_flow(installation):
-    network = ROOT / "cases/grid/pandapower_3/net.json"
+    network = ROOT / "tests/grid_cases/pandapower_3/net.json"
     factors = "--factor import=0.4 --factor generation=0"
     installation.run(f"market outsource {network} {factors} --out traced", "ledger audit traced")
 

@@ -112,7 +112,7 @@ def test_a_discharging_store_has_the_intensity_of_its_content(tmp_path: Path) ->
 
 
 def test_a_network_is_solved_and_its_omissions_are_warned_of() -> None:
-    network = ROOT / "cases" / "grid" / "pandapower_3" / "net.json"
+    network = ROOT / "tests" / "grid_cases" / "pandapower_3" / "net.json"
     factors = {"import": 0.4, "generation": 0.0}
     with pytest.warns(UserWarning, match="left out") as caught:
         job = outsource(network, factors, mode="residual")

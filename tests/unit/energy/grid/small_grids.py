@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from gridpact.core.model.grid import NominalLoad, PowerFlow
     from gridpact.core.quantize import FloatArray, IntArray
 
-CASES = Path(__file__).resolve().parents[4] / "cases" / "grid"
+CASES = Path(__file__).resolve().parents[3] / "grid_cases"
 IDEAL = ExternalGrid("grid", "b0", 1.0, 0.0, float("inf"), 0.1, in_service=True)
 
 

@@ -12,7 +12,7 @@ from gridpact.simulation.scenario import load_scenario
 from gridpact.simulation.scenario.carbon_policy import import_mg_per_kwh
 from gridpact.simulation.scenario.implausible_values import list_implausible_values
 
-CASES = Path(__file__).resolve().parents[4] / "cases" / "grid"
+CASES = Path(__file__).resolve().parents[3] / "grid_cases"
 NETWORK = '[network]\nreference = "csv:feeders"\n'
 FIRST_S, DAY_S = instants("2020-05-01T23:00", 1, HOUR)[0], 24 * HOUR
 """The traded day is 2 May 2020 at +01:00."""

@@ -12,7 +12,7 @@ from gridpact.core.model import Scenario
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.simulation.scenario import check_scenario, load_scenario
 
-CASES = Path(__file__).resolve().parents[4] / "cases" / "grid"
+CASES = Path(__file__).resolve().parents[3] / "grid_cases"
 GRID = """\
 version = 1
 name = "village"
