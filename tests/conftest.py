@@ -23,6 +23,7 @@ from tests.support.clock import restore_clock, start_clock  # noqa: E402
 
 start_clock()  # before any module reads the date, and before `forked_starts` reads PYTHONPATH
 
+from tests.released.archives import unpack_into  # noqa: E402
 from tests.support.forked_starts import IS_FORKED, run_servers, start_by_fork  # noqa: E402
 from tests.support.searches import sized  # noqa: E402 - only after the registration
 
@@ -144,6 +145,17 @@ def _forked_starts_in_rest(request: pytest.FixtureRequest) -> Iterator[None]:
         with run_servers(1) as fork, start_by_fork(fork):
             yield
     else:
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _unpack_recordings_once(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[None]:
+    """Unpack the archives of `tests/released` into a folder that all workers of this run share."""
+    own = tmp_path_factory.getbasetemp()
+    shared = own.parent if hasattr(request.config, "workerinput") else own
+    with unpack_into(shared / "recordings"):
         yield
 
 

@@ -9,7 +9,7 @@ from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
-from tests.released.recordings import list_releases
+from tests.released.recordings import list_recordings
 from tests.support import suite
 from tests.support.syntax import nodes_of
 
@@ -74,13 +74,13 @@ def test_ci_counts_a_skip_as_a_failure(tmp_path):
     ("file", "case", "part"),
     [
         ("unit/community/payments/test_new.py", "", "quick"),
-        ("unit/community/banking/new/test_new.py", "583b1d35", "quick"),
+        ("unit/community/banking/new/test_new.py", "0.1.0/community", "quick"),
         ("unit/lab/test_new.py", "", "rest"),
         ("oracle/test_weak_feeder.py", "", "pandapower"),
-        ("services/test_new.py", "583b1d35", "services"),
-        ("released/test_offices.py", f"{list_releases()[-1].commit}/books", "quick"),
-        ("released/test_offices.py", "4b147aeb/books", "rest"),
-        ("released/test_migration.py", "f23ebb1a/sharing-payments", "rest"),
+        ("services/test_new.py", "0.1.0/community", "services"),
+        ("released/test_offices.py", list_recordings("books")[-1], "quick"),
+        ("released/test_offices.py", "0.3.0/books", "rest"),
+        ("released/test_migration.py", "0.3.2-payments/sharing-payments", "rest"),
     ],
 )
 def test_a_test_runs_in_the_part_of_its_subject(file, case, part):

@@ -17,6 +17,7 @@ import pytest
 from playwright.sync_api import sync_playwright
 from tests.package.machines import Machine, create_bridge
 from tests.released import recordings
+from tests.released.archives import unpack_archive
 from tests.released.community import OWN_PLANT, read_october
 from tests.services import test_walkthrough as walkthrough
 from tests.support.clock import use_system_clock
@@ -30,7 +31,7 @@ from gridpact.community.backups.targets import local_state
 from gridpact.core.version import __version__
 
 ROOT = Path(__file__).parents[2]
-RELEASE = ROOT / "tests/released/42ac1a97"  # 0.3.2
+RELEASE = "0.3.2"
 INSTALL = "apt-get install -qq -o Dpkg::Use-Pty=0 --reinstall ./gridpact_*.deb"
 PYTHON = "/usr/lib/gridpact/bin/python -I"
 RUN = "gridpact server run sonnfeld community"
@@ -258,7 +259,8 @@ def test_the_office_bills_after_the_temporary_folders_were_cleaned(
 def place_released_folder(server: Machine, name: str, recording: str, port: int) -> str:
     """Lay a community out as the manual of 0.3.2 describes, and return its folder."""
     user, home = f"gridpact-{name}", f"/var/lib/gridpact-{name}"
-    recordings.copy_private(RELEASE / recording / "sonnfeld", server.locate(f"{home}/{name}"))
+    released = unpack_archive(RELEASE) / recording / "sonnfeld"
+    recordings.copy_private(released, server.locate(f"{home}/{name}"))
     server.run(
         f"useradd --system {user}; chown -R {user}: {home}; mkdir -p /etc/gridpact\n"
         f"printf 'URL=https://{name}.test\\nPORT={port}\\n' >/etc/gridpact/{name}.env\n"
@@ -269,10 +271,11 @@ def place_released_folder(server: Machine, name: str, recording: str, port: int)
 
 
 def bill_october(server: Machine, folder: str, **variables: str) -> None:
-    shutil.copy(RELEASE / "contracts/october.csv", server.locate("october.csv"))
+    released = unpack_archive(RELEASE) / "contracts"
+    shutil.copy(released / "october.csv", server.locate("october.csv"))
     readings = f"{RUN} import sonnfeld october.csv {' '.join(OWN_PLANT)}"
     server.run(f"{readings}; {RUN} close sonnfeld 2024-10", **variables)
-    expected = json.loads((RELEASE / "contracts/expected.json").read_bytes())["october"]
+    expected = json.loads((released / "expected.json").read_bytes())["october"]
     # The other invoice depends on an offer that had to be accepted in October.
     assert expected["2024-m2-0003"] in read_october(server.locate(folder).parent).values()
 
@@ -307,7 +310,8 @@ def test_an_update_migrates_released_folders_and_leaves_a_damaged_one(
 
     bill_october(server, intact, GRIDPACT_PASSPHRASE=recordings.PASSPHRASE)
 
-    shutil.copy(RELEASE / "community/sonnfeld/office.sqlite", server.locate(damaged))
+    database = unpack_archive(RELEASE) / "community/sonnfeld/office.sqlite"
+    shutil.copy(database, server.locate(damaged))
     server.run("gridpact server add bergdorf")
     wait_for_site(server, "bergdorf")
 

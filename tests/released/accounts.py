@@ -1,17 +1,14 @@
-"""The amounts and SEPA files that a migration must keep, as any version since 0.3.2 reads them.
-
-`python -m tests.released.accounts NAME` records them for the folders that no release covers yet.
-"""
+"""The amounts and SEPA files that a migration must keep, as any version since 0.3.2 reads them."""
 
 import json
-import sys
 import tempfile
 from collections import Counter
 from datetime import datetime
 from hashlib import sha256
 from pathlib import Path
 
-from tests.released.recordings import copy_private, name_recording
+from tests.released.archives import read_index
+from tests.released.recordings import copy_private, unpack_recording
 
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.office import Office
@@ -26,19 +23,19 @@ from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.statements import compute_producer_statements
 
-HERE = Path(__file__).parent
+FIRST_ACCOUNTS = "0.3.2-payments"
+"""The archive that also has the accounts of all releases before it."""
 NOW = "2027-06-01T09:00+00:00"
 """A time at which every recorded document is due."""
 
 
-def list_offices() -> list[Path]:
-    return [folder.parent for folder in sorted(HERE.glob("*/*/sonnfeld"))]
-
-
-def read_recorded() -> dict[str, dict]:
-    """Return the recorded accounts by the name of their recording."""
-    files = (json.loads(path.read_bytes()) for path in HERE.glob("*/accounts.json"))
-    return {name: accounts for file in files for name, accounts in file.items()}
+def read_recorded(recording: str) -> dict:
+    """Return the accounts that were recorded for a community."""
+    name, part = recording.split("/")
+    entry = read_index()[name]
+    archive = name if "accounts.json" in entry.others else FIRST_ACCOUNTS
+    accounts = json.loads(unpack_recording(f"{archive}/accounts.json").read_bytes())
+    return accounts[f"{entry.commit}/{part}"]
 
 
 def read_accounts(folder: Path, now: str) -> dict[str, object]:
@@ -104,16 +101,10 @@ def is_empty_log(path: Path) -> bool:
     return path.name.endswith("-wal") and not path.stat().st_size
 
 
-def record(release: Path) -> None:
-    known, accounts = read_recorded(), {}
-    for office in list_offices():
-        if (name := name_recording(office)) not in known:
-            with tempfile.TemporaryDirectory() as scratch:
-                copy = copy_private(office / "sonnfeld", Path(scratch, "sonnfeld"))
-                accounts[name] = read_accounts(copy, NOW)
-    with (release / "accounts.json").open("x") as file:
-        file.write(json.dumps(accounts, indent=1) + "\n")
-
-
-if __name__ == "__main__":
-    record(HERE / sys.argv[1])
+def record(release: Path, commit: str) -> None:
+    accounts = {}
+    for office in sorted(release.glob("*/sonnfeld")):
+        with tempfile.TemporaryDirectory() as scratch:
+            copy = copy_private(office, Path(scratch, "sonnfeld"))
+            accounts[f"{commit}/{office.parent.name}"] = read_accounts(copy, NOW)
+    (release / "accounts.json").write_text(json.dumps(accounts, indent=1) + "\n")

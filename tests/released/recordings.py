@@ -1,46 +1,64 @@
-"""Discovery of the recorded folders, so that the tests cover a new release without a change."""
+"""Discovery of the recordings, so that the tests cover a new release without a change.
 
-import re
+A recording is named by its archive and its folder there, such as `0.7.0/books`.
+"""
+
 import shutil
+from functools import cache
 from pathlib import Path
-from typing import NamedTuple
+
+from tests.released.archives import read_index, unpack_archive
 
 PASSPHRASE = "throw-away passphrase 1"  # noqa: S105 - protects test data only
 
 
-class Release(NamedTuple):
-    commit: str
-    version: str
-    rules: int
+def is_release(archive: str) -> bool:
+    """Return whether an archive is a release's own, and not an addition with a suffix."""
+    return "-" not in archive
 
 
-def list_releases() -> list[Release]:
-    """Return the releases of the table in `README.md`, the oldest first."""
-    text = Path(__file__).with_name("README.md").read_text("utf-8")
-    rows = re.findall(r"(?m)^\| `(\w+)` \| (\d+\.\d+\.\d+) \| (\d+) \|", text)
-    return [Release(commit, version, int(rules)) for commit, version, rules in rows]
+def list_recordings(*parts: str) -> list[str]:
+    """Return the recordings of these parts, from every archive that has them."""
+    index = read_index()
+    recordings = [f"{name}/{part}" for name in index for part in parts if part in index[name].parts]
+    assert recordings, f"No archive has one of the parts {parts}."
+    return recordings
 
 
-def list_recordings(*parts: str) -> list[Path]:
-    """Return the folders with these names, of every release that has them."""
-    folders = sorted(path for part in parts for path in Path(__file__).parent.glob(f"*/{part}"))
-    assert folders, f"No release has one of the folders {parts}."
-    return folders
+def list_ledgers() -> list[str]:
+    return [f"{name}/{part}" for name, entry in read_index().items() for part in entry.ledgers]
 
 
-def split_recordings(folders: list[Path]) -> tuple[list[Path], list[Path]]:
-    """Return the folders of the last release with each version of the rules, and the others."""
-    last = {release.rules: release.commit for release in list_releases()}.values()
-    sample = [folder for folder in folders if folder.parent.name in last]
-    return sample, [folder for folder in folders if folder not in sample]
+def list_offices() -> list[str]:
+    return [f"{name}/{part}" for name, entry in read_index().items() for part in entry.offices]
 
 
-def name_recording(folder: Path) -> str:
-    return f"{folder.parent.name}/{folder.name}"
+@cache
+def list_earlier_recordings() -> list[str]:
+    """Return all recordings but the one of each part that the newest release with it has."""
+    pairs = [(name, part) for name, entry in read_index().items() for part in entry.parts]
+    newest = {part: name for name, part in pairs if is_release(name)}
+    return [f"{name}/{part}" for name, part in pairs if name != newest.get(part)]
+
+
+def split_recordings(recordings: list[str]) -> tuple[list[str], list[str]]:
+    """Return the last recording of each part with each version of the rules, and the others."""
+    last = {}
+    for recording in recordings:
+        name, part = recording.split("/")
+        last[read_index()[name].rules, part] = recording
+    sample = list(last.values())
+    return sample, [recording for recording in recordings if recording not in sample]
+
+
+def unpack_recording(recording: str) -> Path:
+    """Return the path of a recording, or of anything in it. Tests may write only to a copy."""
+    name, _, path = recording.partition("/")
+    return unpack_archive(name) / path
 
 
 def copy_private(source: Path, target: Path) -> Path:
-    """Copy a recording with owner-only permissions, which Git does not store."""
+    """Copy a recording with owner-only permissions, which the archives do not store."""
     shutil.copytree(source, target)
     for path in target.rglob("*"):
         path.chmod(0o700 if path.is_dir() else 0o600)

@@ -13,7 +13,7 @@ from unittest.mock import patch
 
 import msgspec
 import typer
-from tests.released.recordings import PASSPHRASE, copy_private
+from tests.released.recordings import PASSPHRASE, copy_private, unpack_recording
 from typer.testing import CliRunner
 
 import gridpact
@@ -29,7 +29,7 @@ Section = dict[str, list[str]]
 Surface = dict[str, Section]
 
 PACKAGE = Path(gridpact.__file__).parent
-COMMUNITY = Path(__file__).parent / "583b1d35" / "community"
+COMMUNITY = "0.1.0/community"
 SETTINGS = {"community.toml": Settings, "meter.toml": MeterSettings}
 SAMPLES = {
     "init": "village",
@@ -143,7 +143,7 @@ def run_samples() -> Iterator[tuple[str, list[str]]]:
     """Run each sample, and yield the keys of its JSON output."""
     with (
         TemporaryDirectory() as scratch,
-        chdir(copy_private(COMMUNITY, Path(scratch) / "copy")),
+        chdir(copy_private(unpack_recording(COMMUNITY), Path(scratch) / "copy")),
         patch.dict(os.environ, GRIDPACT_PASSPHRASE=PASSPHRASE),
     ):
         for path, arguments in SAMPLES.items():

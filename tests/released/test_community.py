@@ -15,18 +15,12 @@ from tests.released.community import (
     serve,
     write_statement,
 )
-from tests.released.recordings import (
-    PASSPHRASE,
-    copy_private,
-    list_recordings,
-    name_recording,
-    split_recordings,
-)
+from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, split_recordings
 from tests.support.searches import cases
 
 
-@pytest.fixture(params=list_recordings("community"), ids=name_recording)
-def released(request):
+@pytest.fixture(params=list_recordings("community"))
+def recording(request):
     return request.param
 
 
@@ -92,7 +86,7 @@ def test_recovery_code_replaces_the_office_key(folder, expected, monkeypatch):
     assert audit(folder, expected)["record_hash"] != expected["record_hash"]
 
 
-@cases("released", *split_recordings(list_recordings("community")), ids=name_recording)
+@cases("recording", *split_recordings(list_recordings("community")))
 def test_recorded_passwords_sign_in(released, folder):
     with serve(folder) as client:
 

@@ -5,13 +5,7 @@ import re
 
 from tests.released import offices
 from tests.released.community import bill_october, run_office
-from tests.released.recordings import (
-    PASSPHRASE,
-    copy_private,
-    list_recordings,
-    name_recording,
-    split_recordings,
-)
+from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, split_recordings
 from tests.released.test_offices import resume_trading
 from tests.support.searches import cases
 
@@ -23,7 +17,7 @@ RESUME = {
 EDITS = {"shared": 20, "delivered": 15, "fee_per_month": 4, "vat": '"standard"'}
 
 
-@cases("released", *split_recordings(list_recordings(*RESUME)), ids=name_recording)
+@cases("recording", *split_recordings(list_recordings(*RESUME)))
 def test_edited_settings_reach_no_invoiced_day(released, tmp_path, monkeypatch):
     monkeypatch.setenv("GRIDPACT_PASSPHRASE", PASSPHRASE)
     folder = copy_private(released, tmp_path / "copy")

@@ -5,13 +5,13 @@ import shutil
 
 import pytest
 from tests.released.live_market import NEXT_READING_WH, resume_market
-from tests.released.recordings import list_recordings, name_recording
+from tests.released.recordings import list_recordings
 
 from gridpact.core.model import Quality
 from gridpact.node import audit_ledger
 
 
-@pytest.mark.parametrize("released", list_recordings("live"), ids=name_recording)
+@pytest.mark.parametrize("recording", list_recordings("live"))
 def test_market_resumes_with_its_limits_and_device(released, tmp_path):
     folder = shutil.copytree(released, tmp_path / "live")
     expected = json.loads((folder / "expected.json").read_bytes())

@@ -5,15 +5,15 @@ import shutil
 
 import pytest
 from tests.released.meter import count_after_return, count_next_hour, open_store, read_contents
-from tests.released.recordings import list_recordings, name_recording
+from tests.released.recordings import list_recordings, unpack_recording
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.core.model import Quality
 
 
-@pytest.fixture(params=list_recordings("meter"), ids=name_recording)
+@pytest.fixture(params=list_recordings("meter"))
 def folder(request, tmp_path):
-    return shutil.copytree(request.param, tmp_path / "meter")
+    return shutil.copytree(unpack_recording(request.param), tmp_path / "meter")
 
 
 def test_store_returns_its_contents_and_counts_from_its_registers(folder):

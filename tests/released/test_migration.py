@@ -9,15 +9,9 @@ from contextlib import closing
 from datetime import date
 
 import pytest
-from tests.released.accounts import (
-    HERE,
-    hash_files,
-    list_offices,
-    migrate,
-    read_accounts,
-    read_recorded,
-)
-from tests.released.recordings import copy_private, name_recording
+from tests.released.accounts import hash_files, migrate, read_accounts, read_recorded
+from tests.released.archives import HERE
+from tests.released.recordings import copy_private, list_offices
 
 from gridpact.community.actions.billing.accepted_timeline import record_timeline
 from gridpact.community.actions.founding import Founding, create_community
@@ -26,8 +20,7 @@ from gridpact.community.office import Office
 from gridpact.community.settings import example
 from gridpact.community.views.corrections.questions import list_timeline_questions
 
-RECORDED = read_recorded()
-each_office = pytest.mark.parametrize("released", list_offices(), ids=name_recording)
+each_office = pytest.mark.parametrize("recording", list_offices())
 
 
 @pytest.fixture
@@ -36,8 +29,8 @@ def folder(released, tmp_path):
 
 
 @pytest.fixture
-def expected(released):
-    return RECORDED[name_recording(released)]
+def expected(recording):
+    return read_recorded(recording)
 
 
 @pytest.fixture(scope="module")
@@ -87,11 +80,7 @@ def test_migration_keeps_the_accounts_and_gives_the_schema_of_a_new_folder(
     assert read_schema(folder) == new_schema
 
 
-@pytest.mark.parametrize(
-    "released",
-    [HERE / "583b1d35/community", HERE / "f23ebb1a/sharing-payments"],
-    ids=name_recording,
-)
+@pytest.mark.parametrize("recording", ["0.1.0/community", "0.3.2-payments/sharing-payments"])
 def test_a_kill_during_the_migration_loses_nothing(folder, expected, new_schema, tmp_path):
     command = [sys.executable, "-m", "tests.released.killed_migration", folder, tmp_path / "killed"]
     subprocess.run(command, cwd=HERE.parents[1], check=True)

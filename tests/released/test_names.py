@@ -1,6 +1,6 @@
 """Every documented Python name of the last release still resolves and accepts its calls.
 
-`<commit>/names.json` maps each name to its parameters, as (name, positional, required), and to the
+`names.json` maps each name to its parameters, as (name, positional, required), and to the
 documented members of a class.
 """
 
@@ -11,8 +11,8 @@ from annotationlib import Format, get_annotations
 from enum import EnumType
 
 import pytest
+from tests.released.archives import HERE
 from tests.released.names import read_names
-from tests.released.recordings import list_recordings
 from tools.reference.actions import ACTIONS
 
 
@@ -69,8 +69,7 @@ def test_the_recorder_finds_every_documented_action():
 
 
 def test_released_names_accept_the_released_calls():
-    [path] = list_recordings("names.json")
-    records = json.loads(path.read_text(encoding="utf-8"))
+    records = json.loads((HERE / "names.json").read_bytes())
     problems = {name: find_problems(name, record) for name, record in records.items()}
     assert {name: texts for name, texts in problems.items() if texts} == {}
 

@@ -7,7 +7,7 @@ import pytest
 from tests.released import books, consortium, offices, partners, upgrade
 from tests.released.accounts import read_accounts, read_recorded
 from tests.released.community import VIENNA, at_time, run, run_office
-from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
+from tests.released.recordings import PASSPHRASE, copy_private, list_recordings
 from tests.released.target import restore_from_target
 from tests.support.node_runs import advance, read_value
 from tests.support.searches import search, sized
@@ -18,14 +18,14 @@ from gridpact.ledger.carbon.days import CarbonDay, carbon_day_key
 from gridpact.ledger.rules.keys import bill_key
 
 RESUME = {"contracts": offices.resume_contracts, "books": books.resume}
-MOVED_CENT = ("42ac1a97/books", "4b147aeb/books", "c3f893a0/books")
+MOVED_CENT = ("0.3.0/books", "0.3.1/books", "0.3.2/books")
 """The recordings in whose October a spare cent went to a corrected day, and not to a shown row."""
 
 
 @pytest.fixture
-def expected(released):
+def expected(recording, released):
     recorded = json.loads((released / "expected.json").read_bytes())
-    if name_recording(released) in MOVED_CENT:
+    if recording in MOVED_CENT:
         # The total needs one cent more than the rounded rows. It goes to the largest remainder,
         # the row of 248.29 cents, and no longer to a day of the correction of 950.22 cents.
         _, cents = recorded["october"]["documents"]["2025-0010"]
@@ -72,7 +72,7 @@ def check_september(folder, expected):
 
 
 @search
-@pytest.mark.parametrize("released", list_recordings("trading"), ids=name_recording)
+@pytest.mark.parametrize("recording", list_recordings("trading"))
 def test_trading_community_bills_its_next_month(folder, expected):
     check_september(folder, expected)
     if "battery" in expected:  # Releases before 0.4.0 have no battery plans.
@@ -86,29 +86,30 @@ def test_trading_community_bills_its_next_month(folder, expected):
     assert len(audit(folder, expected)["predecessors"]) == 1
 
 
-def check_restore(released, folder, expected):
+def check_restore(recording, released, folder, expected):
     """Restore the encrypted copy, which must have the recorded accounts, documents and question."""
     with at_time("2025-01-12 09:00"):
         restore_from_target(folder, expected["recovery_code"])
         assert books.list_questions(folder) == expected["questions"]
         assert "correction" in expected["questions"]
-    accounts = read_recorded()[name_recording(released)]
+    accounts = read_recorded(recording)
     assert read_accounts(folder / "sonnfeld", accounts["now"]) == accounts
     for path in released.glob("sonnfeld/documents/*/*.pdf"):
         assert (folder / path.relative_to(released)).read_bytes() == path.read_bytes()
     assert books.resume(folder) == expected["october"]
 
 
-@pytest.mark.parametrize("released", list_recordings(*RESUME), ids=name_recording)
-def test_office_bills_its_next_month(released, folder, expected, tmp_path):
+@pytest.mark.parametrize("recording", list_recordings(*RESUME))
+def test_office_bills_its_next_month(recording, released, folder, expected, tmp_path):
     check_september(folder, expected)
     assert RESUME[released.name](folder) == expected["october"]
     audit(folder, expected)
     if "recovery_code" in expected:  # Only the books have a target, from 0.4.0 on.
-        check_restore(released, copy_private(released, tmp_path / "restored"), expected)
+        restored = copy_private(released, tmp_path / "restored")
+        check_restore(recording, released, restored, expected)
 
 
-@pytest.mark.parametrize("released", list_recordings("consortium"), ids=name_recording)
+@pytest.mark.parametrize("recording", list_recordings("consortium"))
 def test_consortium_restarts_votes_and_bills_its_next_month(folder, expected):
     check_september(folder, expected)
     later_proposals = {}
@@ -127,7 +128,7 @@ def test_consortium_restarts_votes_and_bills_its_next_month(folder, expected):
         audit(folder, expected, home)
 
 
-@pytest.mark.parametrize("released", list_recordings("partners"), ids=name_recording)
+@pytest.mark.parametrize("recording", list_recordings("partners"))
 def test_sharing_community_on_validators_bills_its_next_month(folder, expected):
     check_september(folder, expected)
     assert partners.resume(folder) == expected["october"]
@@ -136,7 +137,7 @@ def test_sharing_community_on_validators_bills_its_next_month(folder, expected):
     assert len(audit(folder, expected)["predecessors"]) == 2
 
 
-@pytest.mark.parametrize("released", list_recordings("upgrade"), ids=name_recording)
+@pytest.mark.parametrize("recording", list_recordings("upgrade"))
 def test_upgraded_validators_bill_the_same_cents_and_then_adopt_new_terms(folder, expected):
     assert upgrade.resume(folder) == expected["october"]
     check_september(folder, expected)

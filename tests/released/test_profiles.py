@@ -4,9 +4,9 @@ import json
 
 import pytest
 from tests.released.profiles import read_layouts
-from tests.released.recordings import list_recordings, name_recording
+from tests.released.recordings import list_recordings
 
 
-@pytest.mark.parametrize("folder", list_recordings("profiles"), ids=name_recording)
-def test_profiles_give_the_recorded_energies(folder):
-    assert read_layouts(folder) == json.loads((folder / "expected.json").read_bytes())
+@pytest.mark.parametrize("recording", list_recordings("profiles"))
+def test_profiles_give_the_recorded_energies(released):
+    assert read_layouts(released) == json.loads((released / "expected.json").read_bytes())

@@ -11,8 +11,9 @@ from pathlib import Path
 
 import msgspec
 import pytest
+from tests.released.archives import read_index
 from tests.released.feeding import Next, Stays, go_on
-from tests.released.recordings import Release, list_releases, name_recording, split_recordings
+from tests.released.recordings import list_ledgers, list_recordings, split_recordings
 from tests.support.searches import cases
 
 from gridpact.core.model import Verdict
@@ -24,13 +25,9 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore, audit_ledger, export_participant, prove_state, restore_ledger
 from gridpact.node.storage.snapshot import snapshot_ledger
 
-HERE = Path(__file__).parent
-FOLDERS = sorted(path.parent for path in HERE.glob("*/*/stays.json"))
 
-
-@pytest.fixture(params=FOLDERS, ids=[str(path.relative_to(HERE)) for path in FOLDERS])
-def released(request: pytest.FixtureRequest) -> Path:
-    """All that was recorded of one ledger; not to be written to."""
+@pytest.fixture(params=list_ledgers())
+def recording(request: pytest.FixtureRequest) -> str:
     return request.param
 
 
@@ -65,37 +62,21 @@ def assert_sound(ledger: Path, stays: Stays) -> None:
     assert counted == stays.verdicts
 
 
-def test_the_readme_lists_every_release() -> None:
-    commits = {release.commit for release in list_releases()}
-    assert (
-        {path.parent.name for path in FOLDERS}
-        == commits
-        >= {
-            "6c60bda",
-            "583b1d35",
-            "bed4719a",
-            "4b147aeb",
-            "c3f893a0",
-            "42ac1a97",
-            "d4c14721f",
-            "dc7f892fa",
-        }
-    )
-
-
 # The first release has no ledgers of accepted transactions.
-@pytest.mark.parametrize("release", list_releases()[1:], ids=lambda release: release.commit)
-def test_every_transaction_type_is_recorded(release: Release, tmp_path: Path) -> None:
+@pytest.mark.parametrize("recording", list_recordings("accepted"))
+def test_every_transaction_type_is_recorded(released: Path, tmp_path: Path) -> None:
+    archive = released.parent
+    rules = read_index()[archive.name].rules
     # Rules 5 have no later rules to raise to.
-    only_rejected = {Kind.RAISE_RULES} if release.rules == 5 else set()
+    only_rejected = {Kind.RAISE_RULES} if rules == 5 else set()
     accepted, rejected = set(), set()
-    for path in (HERE / release.commit).rglob("ledger.sqlite"):
+    for path in archive.rglob("ledger.sqlite"):
         with closing(sqlite3.connect(shutil.copy(path, tmp_path))) as database:
             for envelope, verdict in database.execute("SELECT envelope, verdict FROM transactions"):
                 kind = msgspec.msgpack.decode(envelope, type=Envelope).kind
                 (accepted if verdict == Verdict.ACCEPTED else rejected).add(kind)
     # This also fails if a later type does not name the version of the rules that introduces it.
-    known = {kind for kind in Kind if KINDS[kind].since <= release.rules}
+    known = {kind for kind in Kind if KINDS[kind].since <= rules}
     assert accepted == known - only_rejected
     assert only_rejected <= rejected
 
@@ -116,7 +97,7 @@ def test_its_proofs_hold_without_it(released: Path, stays: Stays) -> None:
     assert len(proofs) > 1
 
 
-@cases("released", *split_recordings(FOLDERS), ids=name_recording)
+@cases("recording", *split_recordings(list_ledgers()))
 def test_it_is_read_where_nobody_may_write(released: Path, ledger: Path, stays: Stays) -> None:
     """Proofs, a member's export, a snapshot; from that a new folder begins."""
     root = bytes.fromhex(stays.record)

@@ -6,7 +6,7 @@
 import json
 
 import pytest
-from tests.released.recordings import list_recordings
+from tests.released.archives import HERE
 from tests.released.surface import read_surface
 from tools.reference.http_api import describe_routes
 
@@ -29,8 +29,7 @@ def list_missing(released, current):
 
 
 def test_nothing_released_has_disappeared(current):
-    [record] = list_recordings("surface.json")
-    assert list_missing(json.loads(record.read_bytes()), current) == []
+    assert list_missing(json.loads((HERE / "surface.json").read_bytes()), current) == []
 
 
 @pytest.mark.parametrize(

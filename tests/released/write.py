@@ -60,7 +60,6 @@ from gridpact.node import (
 )
 from gridpact.node.storage.snapshot import snapshot_ledger
 
-HERE = Path(__file__).parent
 WINDOW_S = SLOT + LENGTH_S
 """Where the bargain over two slots begins."""
 

@@ -17,7 +17,7 @@ from typing import NamedTuple
 import msgspec
 import pytest
 from pypdf import PdfReader
-from tests.released.recordings import list_recordings
+from tests.released.recordings import list_offices, unpack_recording
 from tests.support import community_folder, corrected_invoices, trading_invoices
 from tests.support.clock import clock_at
 from tests.support.document_forgeries import PROOF, XML, page_with
@@ -237,7 +237,9 @@ def test_an_added_contract_does_not_replace_the_check_of_an_invoice(documents, c
 
 
 def test_documents_of_every_release_are_accepted(check):
-    paths = list_recordings("*/sonnfeld/documents/*/*.pdf")
+    offices = map(unpack_recording, list_offices())
+    paths = sorted(path for office in offices for path in office.glob("sonnfeld/documents/*/*.pdf"))
+    assert paths
     for path in (path for path in paths if path.read_bytes() != b"%PDF"):  # Some are placeholders.
         files = read_files(path.read_bytes())
         verdict = check(files, path.read_bytes())

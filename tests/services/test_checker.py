@@ -19,7 +19,7 @@ import pytest
 from msgspec.structs import replace
 from playwright.sync_api import Browser, Page
 from pypdf import PdfReader
-from tests.released.recordings import list_recordings
+from tests.released.recordings import list_recordings, unpack_recording
 from tests.support import corrected_invoices, seller_invoices, witnessed_invoices
 from tests.support import trading_invoices as trading
 from tests.support.archived_community import archive_november
@@ -111,7 +111,8 @@ def pool() -> Iterator[ProcessPoolExecutor]:
 
 def list_released_checkers() -> list[Path]:
     """Return each different page once, since several releases have the same one."""
-    return list({path.read_bytes(): path for path in list_recordings("checker.html")}.values())
+    paths = map(unpack_recording, list_recordings("checker.html"))
+    return list({path.read_bytes(): path for path in paths}.values())
 
 
 def check_file(page: Page, data: bytes, code: str) -> tuple[str, str]:
@@ -288,8 +289,7 @@ def test_every_checker_proves_all_energy_of_a_short_correction(
     documents = [item for item in close_period(office, "2026-12") if item.layout]
     assert [sum(bool(row.label) for row in list_shown_rows(item)) for item in documents] == rows
     (present := tmp_path / "check.html").write_text(checker_page(), "utf-8")
-    releases = {path.parent.name for path in list_recordings("checker.html")}
-    assert {"bed4719a", "42ac1a97"} <= releases  # 0.2.0 and 0.3.2
+    assert {"0.2.0/checker.html", "0.3.2/checker.html"} <= set(list_recordings("checker.html"))
     with browser.new_context(locale="en-GB") as context:
         page = context.new_page()
         for checker, document in product((*list_released_checkers(), present), documents):

@@ -11,6 +11,7 @@ from urllib.request import ProxyHandler, build_opener
 
 import polars as pl
 import pytest
+from tests.released.recordings import unpack_recording
 from tests.support.extra_environments import EXTRAS, create_environment
 from tests.support.node_runs import wait_until
 from tests.support.waiting import HANG_S
@@ -19,7 +20,6 @@ from gridpact.lab.invoice_sender import fill_in_sender
 
 ROOT = Path(__file__).parents[2]
 VILLAGE = ROOT / "src/gridpact/data/templates/village"
-RELEASED = ROOT / "tests/released/dc7f892fa"
 # One interpreter runs all commands of a test, because their imports take most of the time.
 PROGRAM = """
 import shlex, sys
@@ -87,7 +87,7 @@ def test_run_trades_and_audits(installation):
     with pytest.raises(AssertionError, match="ModuleNotFoundError"):
         installation.execute("-c", "import stdnum")
     for name in ("trading", "consortium"):
-        shutil.copytree(RELEASED / name, installation.folder / name)
+        shutil.copytree(unpack_recording(f"0.5.0/{name}"), installation.folder / name)
     ledgers = [path.parent for path in installation.folder.glob("*/**/ledger/genesis.json")]
     assert len(ledgers) > 1
     output = installation.run(
@@ -137,7 +137,7 @@ def test_web_serves_an_office(installation):
 
 
 def test_node_runs_and_governs_validators(installation):
-    shutil.copytree(RELEASED / "consortium", installation.folder / "consortium")
+    shutil.copytree(unpack_recording("0.5.0/consortium"), installation.folder / "consortium")
     partner = "consortium/sonnfeld-validators/validator-2"
     installation.run(
         "validator devnet --engine pbft --validators 4 --seconds 1",

@@ -5,8 +5,8 @@ from contextlib import closing
 from datetime import date
 
 from tests.released.community import OWN_PLANT, run
-from tests.released.recordings import PASSPHRASE, copy_private
-from tests.support.moved_october import EXPECTED, RELEASED, check_october
+from tests.released.recordings import PASSPHRASE, copy_private, unpack_recording
+from tests.support.moved_october import RELEASED, check_october, read_expected
 from tests.support.running_community import Processes
 
 from gridpact.community import clock
@@ -22,7 +22,7 @@ FIRST_DAY, LAST_DAY = date(2024, 10, 30), date(2024, 10, 31)
 
 def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monkeypatch):
     monkeypatch.setenv("GRIDPACT_PASSPHRASE", PASSPHRASE)
-    parent = copy_private(RELEASED, tmp_path / "c")
+    parent = copy_private(unpack_recording(RELEASED), tmp_path / "c")
     folder = parent / "moved"
     market = (
         "--market",
@@ -53,6 +53,6 @@ def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monke
     content = b"".join(path.read_bytes() for path in (*files, *tmp_path.glob("*.log"))).lower()
     assert numbers
     assert [number for number in numbers if number.encode() in content] == []
-    run(parent, "ledger", "audit", folder, "--root", EXPECTED["check_code"])
+    run(parent, "ledger", "audit", folder, "--root", read_expected("check_code"))
     report = json.loads(run(parent, "ledger", "audit", partners[0], "--json"))
     assert report["predecessors"][0]["height"] is None

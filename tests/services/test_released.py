@@ -7,6 +7,7 @@ from pathlib import Path
 import msgspec
 import pytest
 from tests.released.network import decide
+from tests.released.recordings import list_recordings, unpack_recording
 
 from gridpact.lab.workload import Signed
 from gridpact.node import LedgerStore, audit_ledger
@@ -14,7 +15,7 @@ from gridpact.node.devnet import Devnet
 from gridpact.node.replica import read_settings, write_settings
 from gridpact.node.runtime.ports import free_ports
 
-NETWORKS = sorted((Path(__file__).parents[1] / "released").glob("*/*-validators"))
+NETWORKS = list_recordings("three-validators", "four-validators")
 
 
 def copy_network(released: Path, folder: Path) -> Devnet:
@@ -42,13 +43,15 @@ def height_of(ledger: Path) -> int:
 
 
 def test_there_are_networks() -> None:
-    engines = {read_settings(network / "validator-1").engine for network in NETWORKS}
+    homes = (unpack_recording(network) / "validator-1" for network in NETWORKS)
+    engines = {read_settings(home).engine for home in homes}
     assert engines >= {"raft", "pbft"}
 
 
-@pytest.mark.parametrize("released", NETWORKS, ids=lambda path: f"{path.parent.name}/{path.name}")
-def test_a_released_network_restarts_and_commits(released: Path, tmp_path: Path) -> None:
+@pytest.mark.parametrize("recording", NETWORKS)
+def test_a_released_network_restarts_and_commits(recording: str, tmp_path: Path) -> None:
     """One validator has lost its ledger and must replay its log; the others keep theirs."""
+    released = unpack_recording(recording)
     network = copy_network(released, tmp_path)
     following = msgspec.json.decode((released / "next.json").read_bytes(), type=list[Signed])
     before = height_of(network.ledger())

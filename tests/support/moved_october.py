@@ -5,21 +5,25 @@ import json
 from collections import defaultdict
 from datetime import date
 from fractions import Fraction
-from pathlib import Path
 
 import pytest
 from tests.released.community import write_readings
+from tests.released.recordings import unpack_recording
 
 from gridpact.community.billing.bill_items import get_day, get_energy_wh
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine, LineKind
 from gridpact.operations.view import read_ledger
 
-RELEASED = Path(__file__).parents[1] / "released/583b1d35/community"
-EXPECTED = json.loads((RELEASED / "expected.json").read_bytes())
+RELEASED = "0.1.0/community"
 CORRECTED = date(2024, 9, 26)
 BUYERS, SELLER = ("m1", "m2", "m3"), "m2"
 SHARED_CENTS = {LineKind.PURCHASE: 12, LineKind.SALE: 10}
+
+
+def read_expected(key):
+    """Return a result that the release recorded for the community."""
+    return json.loads(unpack_recording(f"{RELEASED}/expected.json").read_bytes())[key]
 
 
 def share_pro_rata(path):
@@ -68,7 +72,7 @@ def check_october(folder, first_trading_day):
             assert 8 <= amounts[key] / energy_wh / 10_000 <= 32 - 5
     bills = json.loads((folder / "documents/2024-10/issued.json").read_bytes())
     documents = [(bill["member"], item) for bill in bills for item in bill["documents"]]
-    assert [document["number"] for _, document in documents] == list(EXPECTED["october"])
+    assert [document["number"] for _, document in documents] == list(read_expected("october"))
     for member, document in documents:
         kind = LineKind.PURCHASE if document["kind"] == "invoice" else LineKind.SALE
         cents = abs(sum(nano for key, nano in amounts.items() if key[1:] == (member, kind))) / 1e7

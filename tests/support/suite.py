@@ -19,7 +19,7 @@ from fnmatch import fnmatch
 from functools import cache
 from pathlib import Path
 
-from tests.released.recordings import list_recordings, list_releases
+from tests.released.recordings import list_earlier_recordings
 
 RESULTS = Path("out/tests")
 """Folder in which the last run of each part has left its numbers of passed tests."""
@@ -117,17 +117,9 @@ def find_part(test_id: str) -> str:
     """Return the one part that runs a test."""
     file, _, name = test_id.partition("::")
     parts = list_parts(file)
-    if "rest" in parts and any(commit in name for commit in list_earlier_commits()):
+    if len(parts) > 1 and any(recording in name for recording in list_earlier_recordings()):
         return "rest"
     return parts[0]
-
-
-@cache
-def list_earlier_commits() -> set[str]:
-    """Return the recorded commits other than the newest release."""
-    commits = {release.commit for release in list_releases()}
-    commits |= {path.parent.name for path in list_recordings("accounts.json")}
-    return commits - {list_releases()[-1].commit}
 
 
 @cache

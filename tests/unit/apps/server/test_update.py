@@ -7,8 +7,7 @@ import time
 from contextlib import closing
 
 import pytest
-from tests.released.accounts import HERE
-from tests.released.recordings import copy_private
+from tests.released.recordings import copy_private, unpack_recording
 
 from gridpact.apps.server import update
 from gridpact.apps.server.inspection import Inspection, inspect_folder
@@ -27,7 +26,8 @@ from gridpact.node.duty_key import DUTY_KEY, SEALED
 
 @pytest.fixture
 def folder(tmp_path):
-    return copy_private(HERE / "f23ebb1a/contracts-payments/sonnfeld", tmp_path / "sonnfeld")
+    released = unpack_recording("0.3.2-payments/contracts-payments/sonnfeld")
+    return copy_private(released, tmp_path / "sonnfeld")
 
 
 def read_files(folder):
@@ -98,7 +98,8 @@ def test_an_update_needs_room_for_one_backup_without_the_cache(folder, monkeypat
 
 
 def test_the_backup_of_a_validator_has_no_open_duty_key(tmp_path):
-    folder = copy_private(HERE / "d4c14721f/consortium/sonnfeld", tmp_path / "sonnfeld")
+    released = unpack_recording("0.4.0/consortium/sonnfeld")
+    folder = copy_private(released, tmp_path / "sonnfeld")
     before = read_files(folder)
     assert update_folder(folder) == ""
     assert dict(before.items() ^ read_files(folder).items()).keys() <= {"office.sqlite"}
@@ -136,7 +137,8 @@ def test_an_interrupted_update_counts_as_failed_until_it_is_repeated(folder, mon
 
 @pytest.mark.parametrize("damaged", ["signer/position", "ledger/ledger.sqlite", "node.json"])
 def test_a_validator_is_checked_but_neither_changed_nor_duplicated(tmp_path, damaged):
-    folder = copy_private(HERE / "42ac1a97/four-validators/validator-1", tmp_path / "node")
+    released = unpack_recording("0.3.2/four-validators/validator-1")
+    folder = copy_private(released, tmp_path / "node")
     before = read_files(folder)
     assert update_folder(folder) == ""
     assert (read_files(folder), list_backups(folder)) == (before, [])

@@ -2,11 +2,10 @@
 
 import csv
 import io
-from pathlib import Path
 from zipfile import ZipFile
 
 from pypdf import PdfReader
-from tests.released.recordings import PASSPHRASE, copy_private
+from tests.released.recordings import PASSPHRASE, copy_private, unpack_recording
 from tests.unit.community.books.conftest import build
 
 from gridpact.community.invoicing.tax_profile import PROFILES
@@ -169,8 +168,7 @@ def test_documents_use_the_language_and_currency_of_the_community(empty, tmp_pat
 
 def test_books_of_a_released_folder(empty, tmp_path, monkeypatch):
     monkeypatch.setenv("GRIDPACT_PASSPHRASE", PASSPHRASE)
-    released = Path(__file__).parents[3] / "released/583b1d35/community/sonnfeld"
-    copy_private(released, empty.folder)
+    copy_private(unpack_recording("0.1.0/community/sonnfeld"), empty.folder)
     report = empty.json("books", 2024, "--out", tmp_path / "books")
     # The invoices are 8.93, 8.65 and 8.77, of which 2.00 is paid. The credit note is 21.96.
     assert report["result_cents"] == 893 + 865 + 877 - 2196

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from tests.released.recordings import copy_private
+from tests.released.recordings import copy_private, unpack_recording
 from tests.support.community_folder import BEN, FIRST, TABLE, day_file, join, take
 
 from gridpact.community.billing.issue_log import read_bills, read_closed_bills
@@ -20,12 +20,12 @@ from gridpact.community.office import Office
 from gridpact.community.payments.balances import account_items, batches_of, payments_of
 from gridpact.core.errors import InputError
 
-RELEASED = Path(__file__).parents[3] / "released/583b1d35/community/sonnfeld"
+RELEASED = "0.1.0/community/sonnfeld"
 
 
 @pytest.fixture
 def released(tmp_path):
-    return copy_private(RELEASED, tmp_path / "sonnfeld")
+    return copy_private(unpack_recording(RELEASED), tmp_path / "sonnfeld")
 
 
 def read_records(folder):
@@ -59,7 +59,7 @@ def test_the_first_write_migrates_and_keeps_the_old_files(released):
     assert not (released / "members.json").exists()
     for name in ("members.json", "payments/batches.json", "payments/payments.json"):
         archived = released / "before-migration" / Path(name).name
-        assert archived.read_bytes() == (RELEASED / name).read_bytes()
+        assert archived.read_bytes() == (unpack_recording(RELEASED) / name).read_bytes()
 
 
 @pytest.mark.parametrize("step", ["write_atomically", "_open", "archive_json_files"])

@@ -1,10 +1,9 @@
 """Folders of format 1 with shared ids, shared numbers or row numbers are repaired on import."""
 
 import json
-from pathlib import Path
 
 import pytest
-from tests.released.recordings import PASSPHRASE, copy_private
+from tests.released.recordings import PASSPHRASE, copy_private, unpack_recording
 
 from gridpact.community.billing.issue_log import (
     issued_documents,
@@ -19,12 +18,12 @@ from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
 
-RELEASED = Path(__file__).parents[3] / "released/583b1d35/community"
+RELEASED = "0.1.0/community"
 
 
 @pytest.fixture
 def folder(tmp_path):
-    return copy_private(RELEASED, tmp_path / "community") / "sonnfeld"
+    return copy_private(unpack_recording(RELEASED), tmp_path / "community") / "sonnfeld"
 
 
 def edit_json(path, change):

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from msgspec.structs import replace as replace_field
-from tests.released.recordings import copy_private
+from tests.released.recordings import copy_private, unpack_recording
 from tests.support.community_folder import join
 from tests.support.sepa_office import (
     ADA_IBAN,
@@ -174,7 +174,7 @@ def test_a_returned_payout_waits_for_another_account(june):
 
 
 def test_a_released_folder_continues_its_mandates(tmp_path):
-    folder = copy_private(Path(__file__).parents[3] / "released/583b1d35/community", tmp_path / "c")
+    folder = copy_private(unpack_recording("0.1.0/community"), tmp_path / "c")
     with read_database(folder / "sonnfeld") as db:
         (debit,) = select_batches(db)[0].items
         assert (Mandate(debit.route, debit.signed), debit.iban) in select_mandate_versions(db)["m1"]

@@ -2,10 +2,10 @@
 
 import json
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.released.recordings import unpack_recording
 from tests.support.ledger_harness import genesis_with
 
 from gridpact.core.codec import CodecError
@@ -68,7 +68,7 @@ BARGAIN = {
     "end_micro_per_kwh": 0,
     "weights": [ANN],
 }
-RELEASED = Path(__file__).parents[3] / "released/6c60bda/every-kind/ledger/genesis.json"
+RELEASED = "0.0.1/every-kind/ledger/genesis.json"
 
 
 def with_carbon(**rules: object) -> bytes:
@@ -99,7 +99,7 @@ def test_a_market_names_its_mechanism_and_nests_its_rules() -> None:
 
 def test_a_released_file_keeps_its_bytes_and_its_rules() -> None:
     """Rewriting a released file preserves its bytes and its chain id."""
-    data = RELEASED.read_bytes()
+    data = unpack_recording(RELEASED).read_bytes()
     genesis = genesis_from_json(data, "g")
     assert (genesis.version, genesis.app_version) == (3, GENESIS3_RULES)
     assert genesis_to_json(genesis) == data
@@ -121,7 +121,7 @@ def test_a_released_file_keeps_its_bytes_and_its_rules() -> None:
 def test_invalid_file_of_a_released_version_gets_a_clear_error(
     market: dict[str, object], said: str
 ) -> None:
-    file = json.loads(RELEASED.read_bytes())
+    file = json.loads(unpack_recording(RELEASED).read_bytes())
     file["markets"][1] |= {"sealed_deposit_nano": 0, "carbon": None, "bargain": None} | market
     with pytest.raises(InputError, match=said):
         genesis_from_json(json.dumps(file).encode(), "g")

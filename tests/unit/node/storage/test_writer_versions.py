@@ -8,6 +8,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
+from tests.released.recordings import unpack_recording
 from tests.support.ledger_harness import DAY
 from tests.support.snapshots import read_snapshot, snapshot_bytes
 from tests.unit.node.written_ledger import WrittenBench, written_day
@@ -22,7 +23,7 @@ from gridpact.node.storage.schema import expected_schema, schema_of
 from gridpact.node.storage.snapshot import snapshot_ledger
 from gridpact.node.storage.writer_versions import Writer
 
-RELEASED = Path(__file__).parents[3] / "released/6c60bda/forgotten/ledger"
+RELEASED = "0.0.1/forgotten/ledger"
 # No real release may have these numbers, because a test needs versions other than its own.
 NEXT = "70.0.0"
 AFTER_NEXT = "71.0.0"
@@ -52,7 +53,7 @@ def ledger(day: Path, tmp_path: Path) -> Path:
 @pytest.fixture
 def released(tmp_path: Path) -> Path:
     """A copy of a ledger that predates the table."""
-    return shutil.copytree(RELEASED, tmp_path / "released")
+    return shutil.copytree(unpack_recording(RELEASED), tmp_path / "released")
 
 
 def change(folder: Path, statement: str, *values: object) -> None:

@@ -2,9 +2,9 @@
 
 import shutil
 from datetime import date
-from pathlib import Path
 
 import pytest
+from tests.released.recordings import unpack_recording
 from tests.support.trading_community import day, run
 from tests.support.trading_invoices import list_documents, offer_premium, report, start, trade
 from tests.unit.apps.web.history.conftest import ALWAYS, check_slots
@@ -16,7 +16,6 @@ from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.signer.keyfile import unlock
 
 MEMBERS, NOVEMBER = ("m1", "m2", "m3", "m4"), (day(29), day(30))
-RELEASED = Path(__file__).parents[4] / "released"
 
 
 @pytest.fixture(scope="module")
@@ -104,8 +103,7 @@ def test_the_warm_up_loads_no_engine_beside_that_of_the_node(folder, open_folder
 
 @pytest.mark.parametrize("name", ["certificates", "microgrids"])
 def test_a_scenario_matches_its_daily_bills_and_is_public(name, tmp_path, open_folder):
-    source = next(RELEASED.glob(f"583b1d35/{name}/**/ledger.sqlite")).parent
-    shutil.copytree(source, tmp_path / "ledger")
+    shutil.copytree(unpack_recording(f"0.1.0/{name}/ledger"), tmp_path / "ledger")
     folder = open_folder(tmp_path)
     history = folder.history
     with folder.read_ledger() as view:

@@ -6,8 +6,8 @@ from datetime import date
 
 import pytest
 from tests.released.community import OWN_PLANT, read_open_items, run, write_statement
-from tests.released.recordings import PASSPHRASE, copy_private
-from tests.support.moved_october import EXPECTED, RELEASED, check_october
+from tests.released.recordings import PASSPHRASE, copy_private, unpack_recording
+from tests.support.moved_october import RELEASED, check_october, read_expected
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.billing.issue_log import read_bills, read_closed_bills
@@ -21,7 +21,7 @@ MOVE = ("--market", "auction", "--start", FIRST_DAY, "--slot-minutes", 60, "--te
 @pytest.fixture(scope="module")
 def moved(tmp_path_factory):
     """A folder with the moved community `sonnfeld`, and the original as `real`."""
-    parent = copy_private(RELEASED, tmp_path_factory.mktemp("move") / "community")
+    parent = copy_private(unpack_recording(RELEASED), tmp_path_factory.mktemp("move") / "community")
     (parent / "sonnfeld").rename(parent / "real")
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("GRIDPACT_PASSPHRASE", PASSPHRASE)
@@ -51,7 +51,7 @@ def test_the_next_month_bills_each_day_once_with_the_next_numbers(parent):
     run(parent, "community", "close", "sonnfeld", "2024-10")
     check_october(parent / "sonnfeld", FIRST_DAY)
     report = json.loads(
-        run(parent, "ledger", "audit", "sonnfeld", "--root", EXPECTED["check_code"], "--json")
+        run(parent, "ledger", "audit", "sonnfeld", "--root", read_expected("check_code"), "--json")
     )
     assert report["predecessors"][0]["expected_height"]
     office = Office.open(parent / "sonnfeld")
@@ -66,20 +66,19 @@ def test_the_next_month_bills_each_day_once_with_the_next_numbers(parent):
 def test_open_invoices_are_reminded_paid_and_never_booked_twice(parent):
     assert "8.65 for 2024-0002" in run(parent, "community", "remind", "sonnfeld", "--dry-run")
     run(parent, "community", "bank", "import", "sonnfeld", "first-statement.csv")
-    assert set(EXPECTED["open_items"]) <= set(read_open_items(parent))
+    assert set(read_expected("open_items")) <= set(read_open_items(parent))
     write_statement(parent / "statement.csv", "21.10.2024;2024-0001;8,93")
     run(parent, "community", "bank", "import", "sonnfeld", "statement.csv")
-    assert set(EXPECTED["open_items"]) - set(read_open_items(parent)) == {"2024-0001", "8.93"}
+    assert set(read_expected("open_items")) - set(read_open_items(parent)) == {"2024-0001", "8.93"}
 
 
 def test_the_genesis_file_names_no_member_and_the_original_stays_real(moved):
     text = (moved / "sonnfeld/ledger/genesis.json").read_text()
     assert [party["party"] for party in json.loads(text)["parties"]] == ["office", "operator"]
     assert '"m1' not in text
-    assert (
-        json.loads(run(moved, "ledger", "audit", "real", "--json"))["record_hash"]
-        == EXPECTED["record_hash"]
-    )
+    assert json.loads(run(moved, "ledger", "audit", "real", "--json"))[
+        "record_hash"
+    ] == read_expected("record_hash")
 
 
 def test_a_real_community_gets_no_rehearsal_clock(parent):
