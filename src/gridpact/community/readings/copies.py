@@ -26,7 +26,7 @@ from gridpact.community.readings.inbox import (
 )
 from gridpact.community.readings.message_log import erase_logged_points
 from gridpact.core.errors import InputError
-from gridpact.core.files import OWNER_ONLY, read_text, write_atomically
+from gridpact.core.files import OWNER_ONLY, PARTIAL, read_text, write_atomically
 from gridpact.node.storage.errors import store_errors
 
 if TYPE_CHECKING:
@@ -37,6 +37,8 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 REMAINING = "erasure-files.json"
+# Validators and the copy write elsewhere without the folder's lock, so their files may be in use.
+_IMPORT_FILES = (".*.json", "differences/.*", "formats/.*", f"{ARCHIVE}/**/.*", f"{INBOX}/**/.*")
 
 
 class RemainingFile(msgspec.Struct, frozen=True):
@@ -69,6 +71,10 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
     from gridpact.community.readings.formats import erase_points
 
     folder = office.folder
+    for pattern in _IMPORT_FILES:
+        for path in folder.glob(f"{pattern}.????????{PARTIAL}"):  # left by a killed import
+            with store_errors(path):
+                path.unlink()
     others = {key_of(h.point) for p in people if p.id != person.id for h in p.member.points}
     points = {key_of(holding.point) for holding in person.member.points}
     if not points:

@@ -31,6 +31,7 @@ from gridpact.community.readings.operator_points import OperatorPoints, keep_poi
 from gridpact.community.views.mail.news import list_news
 from gridpact.community.views.members.erasure import describe_erasures
 from gridpact.core.errors import InputError
+from gridpact.core.files import PARTIAL, beside
 from gridpact.energy.metering.reader import read_with_gaps
 from gridpact.energy.metering.types import ReadOptions
 from gridpact.node.signer.keyfile import unlock
@@ -89,6 +90,21 @@ def test_the_members_own_files_are_deleted_and_shared_ones_are_listed(office):
     reject_file(office.folder, "waiting.csv")
     forget(office, "m3", unlock(office.folder / KEY))
     assert list_named() == ["inbox/rejected/waiting.csv"]
+
+
+def test_the_temporary_files_of_a_killed_import_are_deleted(office):
+    join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
+    names = (
+        *("operator-points.json", "differences/partial-days.json", "formats/grid.toml"),
+        *("operator-messages/a.xml", "operator-messages/cancellations/b.xml", "inbox/imported/c"),
+    )
+    for name in names:
+        (office.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        beside(office.folder / name, PARTIAL).write_text(f"{BEN} 12")
+    (in_use := beside(office.folder / "consensus.wal", PARTIAL)).touch()
+    forget(office, "Ben Kern", unlock(office.folder / KEY))
+    assert list(office.folder.rglob(f"*{PARTIAL}")) == [in_use]
+    assert list_remaining(office.folder) == []
 
 
 def test_the_history_does_not_keep_the_name_of_a_remaining_file(office):
