@@ -46,7 +46,7 @@ maildir:
   maildir_format
   directory = {root}/$local_part_data
 """
-CADDY_OPTIONS = "{\n\tadmin off\n\tauto_https disable_redirects\n\tocsp_stapling off\n}\n"
+CADDY_OPTIONS = "admin off\n\tauto_https disable_redirects\n\tocsp_stapling off"
 CADDYFILE = Path(__file__).parents[2] / "deploy" / "Caddyfile"
 
 
@@ -109,9 +109,11 @@ def run_proxy(folder, certificate, backend_port):
     address = f"https://{PUBLIC_HOST}:{port}"
     site = f"\n{address} {{\n\tbind {PUBLIC_HOST}\n\ttls {certificate} {certificate}"
     text = CADDYFILE.read_text("utf-8").replace("\nenergie.example.org {", site)
+    text = text.replace("admin unix//var/lib/caddy/admin.sock", CADDY_OPTIONS)
     assert site in text
+    assert CADDY_OPTIONS in text
     folder.mkdir()
-    (folder / "Caddyfile").write_text(CADDY_OPTIONS + text.replace(":8420", f":{backend_port}"))
+    (folder / "Caddyfile").write_text(text.replace(":8420", f":{backend_port}"))
     environment = dict.fromkeys(("HOME", "XDG_DATA_HOME", "XDG_CONFIG_HOME"), str(folder))
     with run_daemon([program, "run"], port, PUBLIC_HOST, cwd=folder, env=environment):
         yield address

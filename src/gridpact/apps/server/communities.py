@@ -63,7 +63,7 @@ def add_community(
         yield f"Open TCP port {settings['PEER_PORT']} for the other validators."
         yield from export_genesis(instance)
     if url and caddy.is_installed():
-        call("systemctl", "reload-or-restart", "caddy")
+        caddy.load_sites()
     elif url:
         yield f"! Caddy is not installed. Let your proxy pass {url} to port {settings['PORT']}."
     if _awaits_validator(instance):

@@ -100,8 +100,9 @@ def test_only_a_validator_gets_the_node_service(werk):
     assert werk.list_units() == [werk.node_unit]
 
 
-def test_the_caddyfile_only_gains_one_import(werk, monkeypatch):
-    monkeypatch.setattr(caddy, "call", lambda *_: build_config("blog.localhost"))
+def test_a_caddyfile_with_an_admin_option_only_gains_one_import(werk, monkeypatch):
+    config = json.loads(build_config("blog.localhost")) | {"admin": {"disabled": True}}
+    monkeypatch.setattr(caddy, "call", lambda *_: json.dumps(config))
     for name, port in (("a", "8422"), ("b", "8423"), ("blog", "8000")):
         with caddy.provide_site(name, f"https://{name}.localhost", port):
             pass
