@@ -41,6 +41,7 @@ from gridpact.community.actions.settings.settings_file import (
     read_settings_text,
     save_settings,
 )
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.community.database.connection import read_database
 from gridpact.community.ledger import cache as ledger_cache
 from gridpact.community.members.directory import read_people
@@ -175,7 +176,7 @@ class Sequence:
             def wrapper(*arguments, **options):
                 result = function(*arguments, **options)
                 if not snapshot.exists() and next(remaining, None) is None:
-                    shutil.copytree(self.folder, snapshot)
+                    shutil.copytree(self.folder, snapshot, ignore=shutil.ignore_patterns(ORIGIN))
                     raise Killed
                 return result
 

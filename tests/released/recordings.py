@@ -59,7 +59,8 @@ def unpack_recording(recording: str) -> Path:
 
 def copy_private(source: Path, target: Path) -> Path:
     """Copy a recording with owner-only permissions, which the archives do not store."""
-    shutil.copytree(source, target)
+    # With its record of origin, a copy would ask whether it has the latest state.
+    shutil.copytree(source, target, ignore=shutil.ignore_patterns(".origin"))
     for path in target.rglob("*"):
         path.chmod(0o700 if path.is_dir() else 0o600)
     return target

@@ -42,7 +42,10 @@ def provide_user(instance: Instance) -> Iterator[None]:
         try:
             instance.home.chmod(0o700)
             # The administrator may have copied a folder here. No link inside it is followed.
-            call("chown", "-R", "-P", f"{instance.user}:", instance.home.resolve())
+            # A needless chown would change the files' times, as if the folder had been restored.
+            home = instance.home.resolve()
+            if call("find", home, "!", "-user", instance.user, "-print", "-quit"):
+                call("chown", "-R", "-P", f"{instance.user}:", home)
             yield
             undo.pop_all()
         finally:

@@ -12,7 +12,8 @@ from gridpact.community.actions.backups.copier import (
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing.accepted_timeline import record_timeline
 from gridpact.community.actions.requests import Request
-from gridpact.community.backups.origin import record_origin
+from gridpact.community.backups.origin import is_put_back, record_origin
+from gridpact.community.backups.restore import PUT_BACK
 from gridpact.community.database.requests import (
     LoggedRequest,
     delete_request,
@@ -188,6 +189,8 @@ def apply_plan[Preview, Result](
         kept = [item for item in outcome.findings if item.code not in outcome.private_codes]
         finish_request(folder, number, outcome.summary, [*plan.findings, *kept])
     if action.waits_for_copy:
+        is_answered = any(question.code == PUT_BACK for question in plan.questions)
+        record_origin(folder, is_latest=is_answered or not is_put_back(folder))
         findings = secure_records(folder, session.key if plan.needs_key else None)
         outcome = replace(outcome, findings=[*outcome.findings, *findings])
     rename_free_files(folder)

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec.structs import replace
 
-from gridpact.community.backups.origin import ORIGIN, find_newer_original
+from gridpact.community.backups.origin import ORIGIN, find_newer_original, is_put_back
+from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.database.bank import PENDING, select_entries
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.cache import cache_query
@@ -25,7 +26,7 @@ from gridpact.community.database.invoices import (
 )
 from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.database.members import select_members
-from gridpact.community.findings import build_stop
+from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.invoicing.references import NUMBER, parse_issuer, parse_serial
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import command_line
@@ -48,6 +49,7 @@ LOST_DOCUMENTS = "lost-documents.json"
 """Marker file of a restore that skipped numbers, which stays until cancellations are confirmed."""
 LAST_RESTORE = "last-restore.json"
 """Record of the latest confirmed restore, which stays."""
+PUT_BACK = "folder_put_back"
 ENDED_ACCESS = Message(
     "All sign-ins, invitations, links for a new password, backup codes and read-only tokens from "
     "before have ended, and consents to the totals count only once they are given again. "
@@ -212,6 +214,20 @@ def _require_newest_folder(folder: Path) -> None:
             command=command_line("confirm-restore", folder),
         )
         raise build_stop("restore_unconfirmed", [Problem(str(folder), text)])
+
+
+def ask_about_latest_state(office: Office) -> list[Finding]:
+    """Ask before a folder that was put back issues anything, unless a second place can tell."""
+    folder = office.folder
+    if not is_put_back(folder) or office.has_partners or read_choice(folder):
+        return []
+    text = Message(
+        "Another program has copied or restored this folder. Continue only if no invoice, "
+        "cancellation or bank file was issued after that copy was made. Otherwise follow "
+        "`gridpact manual old-backups`, and run `{command}`.",
+        command=command_line("confirm-restore", folder),
+    )
+    return [Finding(PUT_BACK, Level.CONFIRM, text)]
 
 
 def describe_retired_key(folder: Path) -> Message:

@@ -37,6 +37,7 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
+from gridpact.community.backups.restore import ask_about_latest_state
 from gridpact.community.billing.design import Design, save_design
 from gridpact.community.billing.issue_log import DOCUMENTS, read_bills, read_closed_bills
 from gridpact.community.billing.mail import Letter, by_hand, hand_over, letters_of, send_letters
@@ -104,6 +105,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             *list_findings("no_replacement", Level.NOTE, _explain_empty_replacements(bills)),
         ]
         if documents:
+            findings += ask_about_latest_state(office)
             changes = describe_new_amounts(office.settings, self.period)
             findings += list_findings("new_price", Level.NOTE, changes)
         if bills or not read_bills(office, self.period):
@@ -226,7 +228,7 @@ class CancelDocument(Action[None, Cancellation]):
             for file in (due.file or "FILE",)
         )
         findings = list_findings("in_bank_file", Level.WARNING, texts)
-        findings += check_cancelled_account(office, document)
+        findings += [*ask_about_latest_state(office), *check_cancelled_account(office, document)]
         findings += check_limit(office, plan_cancellation(office, self.number))
         return Plan(None, findings, member=bill.member)
 

@@ -14,7 +14,11 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
-from gridpact.community.backups.restore import require_confirmed_restore, require_matched_entries
+from gridpact.community.backups.restore import (
+    ask_about_latest_state,
+    require_confirmed_restore,
+    require_matched_entries,
+)
 from gridpact.community.banking import SepaFiles
 from gridpact.community.database.bank import PENDING
 from gridpact.community.findings import Finding, Level, list_findings
@@ -74,7 +78,11 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         require_matched_entries(office)
         files = files_for_bank(office, datetime.combine(today, time()))
         require_issued_items(office, files)
-        doubts = list(check_bank_records(office, today)) if files.batches else []
+        doubts = (
+            [*ask_about_latest_state(office), *check_bank_records(office, today)]
+            if files.batches
+            else []
+        )
         findings = [
             *list_left_out(files.left_out),
             *check_payment_questions(office, files.batches),
