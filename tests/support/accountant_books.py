@@ -3,7 +3,7 @@
 import tomllib
 from collections import Counter
 
-from tests.support.accountant_programs import import_bmd, import_datev
+from tests.support.accountant_programs import Books, import_bmd, import_datev
 
 import gridpact
 from gridpact.community.actions.books.account_tables import SaveAccountTable
@@ -18,6 +18,7 @@ from gridpact.community.views.books.result import compute_result
 
 IMPORTS = {"datev": import_datev, "bmd": import_bmd}
 PROGRAMS = {chart: program for program, charts in CHARTS.items() for chart in charts}
+GERMAN_CODES = {("vat", "sales_19", "key"): 1, ("vat", "purchases_19", "key"): 2}
 REVERSE_CHARGE_KEYS = {
     ("vat", "purchases_reverse_charge", "key"): 901,
     ("vat", "purchases_reverse_charge_no_deduction", "key"): 902,
@@ -61,12 +62,19 @@ def compare_with_books(folder, chart, year, changes=(), records=None):
         actual[main.get(account, account)] -= cents
     assert books.rows
     assert not any(actual.values()), actual
-    assert -sum(books.vat.values()) == result.vat_payable_cents
-    assert books.owed_cents == sum(row.vat_cents for row in result.reverse_charge)
+    postings, taxed = books.postings, Books()
+    if result.is_vat_by_supply:  # Next year's file has the invoices for this year's last period.
+        following = export_bookings(office, records, program, str(year + 1)).content
+        postings = [*postings, *IMPORTS[program](following).postings]
+    for posting in postings:
+        if posting[0] == year:
+            taxed.post(*posting)
+    assert -sum(taxed.vat.values()) == result.vat_payable_cents
+    assert taxed.owed_cents == sum(row.vat_cents for row in result.reverse_charge)
     for row in result.vat:
         case, sign = (row.side, row.category, row.rate_permille), -1 if row.side == "sales" else 1
         if case[:2] in {("sales", "S"), ("sales", "E")} or (row.category == "S" and not lost_cents):
-            assert (books.bases[case], books.vat[case]) == (
+            assert (taxed.bases[case], taxed.vat[case]) == (
                 sign * row.net_cents,
                 sign * row.vat_cents,
             )

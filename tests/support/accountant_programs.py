@@ -44,9 +44,12 @@ class Books:
     vat: Counter = field(default_factory=Counter)
     owed_cents: int = 0
     """The VAT that the program books as owed under reverse charge."""
+    postings: list = field(default_factory=list)
+    """The year of each booking's tax period, with the arguments of `post`."""
 
-    def post(self, account, counter, net_cents, vat_cents, case, owed_cents=0):
+    def post(self, tax_year, account, counter, net_cents, vat_cents, case, owed_cents=0):
         assert account != counter
+        self.postings.append((tax_year, account, counter, net_cents, vat_cents, case, owed_cents))
         self.balances[account] += net_cents
         self.balances[counter] -= net_cents + vat_cents
         if case:
@@ -98,7 +101,7 @@ def import_datev(content):
         gross, rate = _read_cents(amount) * {"S": -1, "H": 1}[side], case[2] if case else 0
         vat = _round(Decimal(gross) * rate / (1000 + rate))
         owed = _round(Decimal(gross) * 19 / 100) if key in ("94", "95") else 0
-        books.post(counter, account, gross - vat, vat, case, owed)
+        books.post(int(row[115][4:] or first.year), counter, account, gross - vat, vat, case, owed)
         assert bool(row[114]) == bool(row[115]), "a date of supply needs its tax period"
         assert bool(row[20]) == bool(row[21])
         if row[114]:
@@ -126,5 +129,5 @@ def import_bmd(content):
             account, counter, net = counter, account, -cents - vat
         assert len(account) == 4
         assert abs(1000 * stated - net * rate) <= 500 + rate / 2
-        books.post(account, counter, net, vat, case, owed)
+        books.post(int(row["buchdatum"][6:]), account, counter, net, vat, case, owed)
     return books

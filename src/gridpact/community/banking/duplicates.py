@@ -266,6 +266,8 @@ class _Search:
             # A batch has one part per reference, whichever ids two formats give to that part.
             is_same_part = same_references and old_mentions.batches & new_mentions.batches
             return Likeness.SAME if old.bank_id == new.bank_id or is_same_part else None
+        if _has_other_balance(old, new):
+            return None
         fewer, more = sorted((split_words(old.text), split_words(new.text)), key=len)
         remittances = {compact(row.remittance) for row in (old, new)} - {""}
         same_payer = (old_mentions.members & new_mentions.members) or old.iban == new.iban != ""
@@ -286,7 +288,8 @@ class _Search:
             # Different ids prove two transactions only within one format.
             return None if _has_same_text(old, new) else Likeness.POSSIBLE
         is_anonymous = self.scanner.is_anonymous(old) and self.scanner.is_anonymous(new)
-        return Likeness.ANONYMOUS if is_anonymous else Likeness.POSSIBLE
+        is_alike = is_anonymous and not _has_other_balance(old, new)
+        return Likeness.ANONYMOUS if is_alike else Likeness.POSSIBLE
 
     def _compare_near_days(self, old: BankRow, new: BankRow) -> Likeness | None:
         if abs(old.day - new.day) > DATE_SHIFT_MAX or self._contradict(old, new):
@@ -368,6 +371,11 @@ def _number_files(payments: Mapping[int, Payment]) -> dict[int, int]:
     lines = [(name, [*map(int, re.findall(r"\d+", line))]) for name, _, line in places]
     starts = (new[0] != old[0] or new[1] <= old[1] for old, new in pairwise(lines))
     return dict(zip(payments, accumulate(starts, initial=0), strict=False))
+
+
+def _has_other_balance(old: BankRow, new: BankRow) -> bool:
+    """Return whether two balances differ. That proves nothing, since a bank may reorder a day."""
+    return len({old.balance_cents, new.balance_cents} - {None}) > 1
 
 
 def _has_same_text(old: BankRow, new: BankRow) -> bool:

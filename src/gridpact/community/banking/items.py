@@ -49,6 +49,8 @@ class BankRow:
     """The part of `cents` that is the bank's charge; never positive."""
     is_transfer: bool = field(default=False, compare=False)
     """Whether the bank's transaction code or type marks the row as a received credit transfer."""
+    balance_cents: int | None = field(default=None, compare=False)
+    """The account's balance after the row."""
 
     @property
     def net_cents(self) -> int:

@@ -79,13 +79,14 @@ def read_bank_file(path: Path, **answers: str) -> list[BankRow]:
     Raises:
         InputError: the file is not a statement, or rows cannot be read with certainty.
     """
-    rows: dict[tuple[BankRow, int], BankRow] = {}
+    rows: dict[tuple[BankRow, int | None, int], BankRow] = {}
     for statement in read_statements(path, **answers):
         # An archive can report a row in both a statement and a notification.
-        repeats: Counter[BankRow] = Counter()
+        repeats: Counter[tuple[BankRow, int | None]] = Counter()
         for row in statement.rows:
-            repeats[row] += 1
-            rows.setdefault((row, repeats[row]), row)
+            key = row, row.balance_cents
+            repeats[key] += 1
+            rows.setdefault((*key, repeats[key]), row)
     return list(rows.values())
 
 

@@ -119,8 +119,8 @@ def select_entries(db: Connection, condition: str = "1") -> dict[int, Entry]:
         parts[entry_id][reference] = parts[entry_id].get(reference, 0) - cents
     entries = {}
     query = f"SELECT {_NAMES} FROM voucher_list WHERE {condition}"  # noqa: S608
-    for key, state, batch, similar_id, day, *values, is_transfer in db.execute(query):
-        details: list[Any] = [*values, bool(is_transfer)]
+    for key, state, batch, similar_id, day, *values, is_transfer, balance in db.execute(query):
+        details: list[Any] = [*values, bool(is_transfer), balance]
         payment = Payment(
             BankRow(date.fromisoformat(day), *details), tuple(parts[key].items()), batch or ""
         )

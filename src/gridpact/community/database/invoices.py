@@ -12,7 +12,7 @@ from gridpact.community.database.accounts import (
     list_document_entries,
     reverse_entries,
 )
-from gridpact.community.database.journal import Account, post
+from gridpact.community.database.journal import Account, post, select_locked_year
 from gridpact.community.database.sales import credit_sellers
 from gridpact.community.database.write_offs import apply_reductions, update_write_off_vat
 from gridpact.community.invoicing.references import parse_serial
@@ -132,6 +132,11 @@ def select_documents(db: Connection) -> list[tuple[str, str, Document]]:
         " ORDER BY bill_id, sequence"
     )
     return [(period, member, _decode_document(content)) for period, member, content in rows]
+
+
+def select_locked_years(db: Connection) -> dict[str, int]:
+    """Return the last year that was locked when each document was issued, by its number."""
+    return dict(db.execute("SELECT number, locked_year FROM invoices").fetchall())
 
 
 def select_by_references(
@@ -265,11 +270,11 @@ def insert_bill(db: Connection, period: str, bill: ClosedBill) -> None:
         owed_cents = document.owed_cents if document.kind == "invoice" else -document.owed_cents
         insert_reference(db, reference, member)
         db.execute(
-            "INSERT INTO invoices VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            "INSERT INTO invoices VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
             (
                 *(document.number, sequence, bill_id, member, reference),
                 *(document.cancels or None, owed_cents, msgspec.json.encode(document)),
-                bill.seller,
+                *(bill.seller, select_locked_year(db)),
             ),
         )
         insert_entries(db, list_document_entries(document))

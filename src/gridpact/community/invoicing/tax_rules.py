@@ -108,7 +108,7 @@ class RequiredFields(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
 
 
 class LocalRules(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
-    """A country's rules apart from VAT. With the defaults, nothing is assumed or checked."""
+    """A country's rules apart from VAT rates. With the defaults, nothing is assumed or checked."""
 
     time_zone: str = ""
     """Default time zone of a new community."""
@@ -130,6 +130,8 @@ class LocalRules(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """The privacy page's sentence on the supervisory authority, by language."""
     grid_energy: bool = False
     """Whether the setup asks for the prices of energy from and to the grid."""
+    vat_by_supply: bool = False
+    """Whether VAT on a sale is due for the last day of supply, instead of the invoice's date."""
 
 
 class Example(msgspec.Struct, forbid_unknown_fields=True, frozen=True):

@@ -41,6 +41,10 @@ def compare(earlier, rows):
     [
         (row(5, "a"), row(5, "a"), "SAME"),
         (row(5, "a"), row(6, "a"), None),
+        (row(5, "a", balance_cents=0), row(5, "a", balance_cents=0), "SAME"),
+        (row(5, "a"), row(5, "a", balance_cents=5), "SAME"),
+        (row(5, "a", balance_cents=0), row(5, "a", balance_cents=5), "POSSIBLE"),
+        (row(5, "R-101", balance_cents=0), row(5, "R-101", balance_cents=5), "POSSIBLE"),
         (row(5, "a", bank_id="1"), row(5, "b", bank_id="1"), "SAME"),
         (row(5, "a", bank_id="1"), row(5, "a", bank_id="2"), None),
         (row(5, "a 1", bank_id="1"), row(5, "a 2", bank_id="2"), None),

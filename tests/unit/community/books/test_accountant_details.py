@@ -1,18 +1,27 @@
 """The period of supply and the opening balances in the files, and the accountant's numbers."""
 
+import sqlite3
 import tomllib
+from contextlib import closing
 from datetime import date
 
 import pytest
-from tests.support.accountant_books import compare_with_books, save_table
+from tests.support.accountant_books import GERMAN_CODES, compare_with_books, save_table
 from tests.support.accountant_programs import import_bmd, import_datev
+from tests.support.questions import apply_as_person
 from tests.unit.apps.web.office_client import clicking, press
 from tests.unit.community.books.test_accountant import german, german_template, list_codes
 
 import gridpact
+from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.payments.bank import RecordCashPayment
 from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
+from gridpact.community.database.connection import write_database
 from gridpact.community.database.opening_balances import make_opening_reference
+from gridpact.community.database.year_lock import save_locked_year
+from gridpact.community.office import Office
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.result import compute_result
 
 __all__ = ["german", "german_template"]
 PATH = "/office/reports/accountant"
@@ -35,8 +44,77 @@ def test_datev_has_output_vat_in_the_month_of_supply_and_input_vat_in_that_of_th
     assert list_supplies(books, "2024-0004") == {(november, "30112024", "02122024")}
     assert list_supplies(books, "2024-0005") == {(november, "30112024", "20122024")}
     assert list_supplies(books, "E") == {("", "", "")}
-    save_table(german.folder, "skr03", {("supply_dates",): False})
-    assert list_supplies(export(german, "datev"), "2024-0001") == {(november, "", "")}
+
+
+def test_a_stored_choice_of_supply_dates_is_dropped(german):
+    save_table(german.folder, "skr03")
+    rows, stored = export(german, "datev").rows, german.folder / "accountant/datev.toml"
+    stored.write_text(f"supply_dates = false  # Leistungsdatum\n{stored.read_text()}")
+    assert export(german, "datev").rows == rows
+    assert "supply_dates" not in german.run("accountant table", "datev")
+
+
+def list_sales_vat(community):
+    """Return the VAT on sales in 2024 and 2025, after comparing the reports with both exports."""
+    records = read_records(Office.open(community.folder))
+    codes = GERMAN_CODES | {("vat", "purchases_7", "key"): 2}
+    for year in (2024, 2025):
+        compare_with_books(community.folder, "skr03", year)
+        compare_with_books(community.folder, "ekr", year, codes)
+    totals = (compute_result(records, year).vat for year in (2024, 2025))
+    return [sum(row.vat_cents for row in rows if row.side == "sales") for rows in totals]
+
+
+def lock(community, year):
+    with write_database(community.folder) as db:
+        save_locked_year(db, year)
+
+
+def close_december(community):
+    """Invoice December in January, and return the year's VAT on sales before that."""
+    rows = compute_result(read_records(Office.open(community.folder)), 2024).vat
+    community.today = date(2025, 1, 3)
+    community.run("close", "2024-11", "--date", "2025-01-03")  # It replaces the credit note.
+    apply_as_person(community.folder, ClosePeriod("2024-12"), "unusual_total")
+    return sum(row.vat_cents for row in rows if row.side == "sales")
+
+
+DECEMBER_VAT = 1715 + 3412 + 19
+"""19 % of the net amounts of December's invoices in `conftest.py`."""
+
+
+def test_german_vat_counts_in_the_year_of_supply_until_that_is_locked(german):
+    november = close_december(german)
+    assert list_sales_vat(german) == [november + DECEMBER_VAT, 0]
+    lock(german, 2024)
+    (ada,) = (n for n, row in german.invoices().items() if row["net_cents"] == 9028)
+    german.run("cancel", ada)
+    assert list_sales_vat(german) == [november + DECEMBER_VAT, -1715]
+
+
+@pytest.mark.parametrize("locked_year", [2023, 2024])
+def test_the_years_that_format_11_has_locked_keep_their_vat(german, locked_year):
+    november = close_december(german)
+    lock(german, locked_year)
+    with closing(sqlite3.connect(german.folder / "office.sqlite")) as db:
+        db.executescript(
+            "DROP VIEW voucher_list; ALTER TABLE bank_entries DROP balance_cents;"
+            "CREATE VIEW voucher_list AS SELECT * FROM bank_entries;"
+            "ALTER TABLE invoices DROP locked_year; PRAGMA user_version = 11;"
+            "UPDATE office SET revision = revision + 1"
+        )
+    expected = [november, DECEMBER_VAT] if locked_year == 2024 else [november + DECEMBER_VAT, 0]
+    assert list_sales_vat(german) == expected
+
+
+def test_austrian_vat_has_the_tax_period_of_the_invoice(community):
+    rates = {
+        ("vat", f"{side}_20", "key"): key for side, key in (("sales", 901), ("purchases", 902))
+    }
+    save_table(community.folder, "skr03", rates)
+    content = gridpact.Community(community.folder).export_bookings("datev", 2025).content
+    rows = [line.split(";") for line in content.decode("cp1252").splitlines()[2:]]
+    assert {(row[114], row[115]) for row in rows if row[9] == "0301"} == {("31122024", "03012025")}
 
 
 @pytest.mark.parametrize("is_old_table", [False, True])
@@ -45,7 +123,7 @@ def test_opening_balances_go_against_the_carry_forward_account(german, is_old_ta
     api.apply(SetOpeningBalances("m1;40,00\nm3;-2,50", date(2024, 1, 1)))
     api.apply(RecordCashPayment(make_opening_reference("m1"), 4000, date(2024, 1, 9)))
     if is_old_table:
-        save_table(german.folder, "skr03", {("carry_forward",): None, ("supply_dates",): None})
+        save_table(german.folder, "skr03", {("carry_forward",): None})
         save_table(
             german.folder, "ekr", {("carry_forward",): None, ("reverse_charge_percent",): 20}
         )
@@ -89,7 +167,7 @@ def test_the_form_stores_the_numbers_and_keeps_the_rest_of_the_table(german):
             assert f'aria-invalid="true" aria-describedby="{name}-help"' in rejected.text
         saved = press(client, page, "Save the numbers", **NUMBERS | {"account_length": "6"})
         table = tomllib.loads(stored.read_text("utf-8"))
-        assert (table["categories"], table["supply_dates"]) == ({"Post": "091000"}, False)
+        assert table["categories"] == {"Post": "091000"}
         assert table["vat"]["sales_19"]["accounts"]["energy_sales"] == 840000
         books = export(german, "datev", "2024-11")
         assert books.header[10:14] == ["29098", "55", "20240101", "6"]
@@ -97,7 +175,7 @@ def test_the_form_stores_the_numbers_and_keeps_the_rest_of_the_table(german):
         assert "consultant = 29098" in client.get(f"{PATH}/datev?year=2024&chart=skr04").text
         outdated = press(client, page, "Save the numbers", **NUMBERS)
         assert 'data-finding="plan_outdated"' in outdated.text
-        press(client, saved, "Save the numbers", **NUMBERS, supply_dates="on")
+        press(client, saved, "Save the numbers", **NUMBERS)
         numbers = {"consultant": 29098, "client": 55}
         assert tomllib.loads(stored.read_text("utf-8")) == tomllib.loads(before) | numbers
         stored.write_text("bank =", "utf-8")

@@ -10,7 +10,7 @@ from random import Random
 from shutil import copytree
 
 import pytest
-from tests.support.accountant_books import REVERSE_CHARGE_KEYS, compare_with_books
+from tests.support.accountant_books import GERMAN_CODES, REVERSE_CHARGE_KEYS, compare_with_books
 from tests.support.clock import move_clock
 from tests.support.community_folder import day_file, join, take, with_sender
 from tests.support.tariff_settings import edit_settings
@@ -39,7 +39,6 @@ ALWAYS, NEVER = '"standard"', '"small_business"'
 STARTS = f"{{2026-01-01 = {NEVER}, 2026-11-30 = {ALWAYS}}}"
 ENDS = f"{{2026-01-01 = {ALWAYS}, 2026-11-30 = {NEVER}}}"
 LOST_CENTS = {ALWAYS: 0, STARTS: 38, ENDS: 152, NEVER: 190}
-GERMAN_CODES = {("vat", "sales_19", "key"): 1, ("vat", "purchases_19", "key"): 2}
 FEBRUARY = date(2027, 2, 3)
 producers = pytest.mark.parametrize("producer", ["standard", "reseller"])
 

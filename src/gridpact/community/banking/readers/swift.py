@@ -1,7 +1,7 @@
 """Reader for SWIFT MT940 statements, with the German and Dutch structures of field 86."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from decimal import Decimal
 from typing import Any
@@ -70,23 +70,26 @@ def read_mt940(text: str, name: str, options: ReadOptions) -> Statement:
     opened: date | None = None
     balances: list[Balances] = []
     accounts: list[str] = []
-    account, first_row = options.identify(""), 0
+    account, first_row, moved_cents = options.identify(""), 0, 0
     for index, field in enumerate(fields):
         if field.tag == "25":
             number = field.value.partition("\n")[0]
             options.check_account(number, field.place)
             account = options.identify(number)
         elif field.tag == "60" and opening is None:
-            (opening, opened), first_row = _read_balance(field, options), len(rows)
+            opening, opened = _read_balance(field, options)
+            first_row, moved_cents = len(rows), 0
         elif field.tag == "61" and opening is not None:
             end = index + 1
             while end < len(fields) and fields[end].tag == "86":
                 end += 1
-            rows.append(_read_entry(field, fields[index + 1 : end]))
+            row = _read_entry(field, fields[index + 1 : end])
+            moved_cents += row.cents
+            rows.append(replace(row, balance_cents=opening + moved_cents))
             accounts += [account] if rows[-1].cents else []
         elif field.tag == "62" and opening is not None:
             own_rows, (closing, closed) = rows[first_row:], _read_balance(field, options)
-            check_balances(opening, sum(row.cents for row in own_rows), closing, field.place)
+            check_balances(opening, moved_cents, closing, field.place)
             balances += date_balances(account, own_rows, opening, closing, closed, opened)
             opening = None
         elif field.tag in {"60", "61", "62"}:

@@ -31,7 +31,7 @@ from gridpact.community.banking.readers.row_kinds import (
     is_blank,
     sort_rows,
 )
-from gridpact.community.banking.readers.table_balances import check_table
+from gridpact.community.banking.readers.table_balances import check_table, read_running_balance
 from gridpact.community.banking.readers.vocabulary import TRANSFER_TYPES, normalize_word
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
@@ -111,6 +111,7 @@ def _read_rows(layout: Layout, name: str, options: ReadOptions) -> Statement:
             batch_id=reference_or_empty(row.cell(layout.column("batch_id"))),
             charge_cents=cents + original if 0 < original < -cents else -abs(fee),
             is_transfer=cents > 0 and not TRANSFER_TYPES.isdisjoint(map(normalize_word, types)),
+            balance_cents=read_running_balance(layout, row, mark),
         )
 
     for row, cents, fee in zip(transactions, amounts, fees, strict=True):

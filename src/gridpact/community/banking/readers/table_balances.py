@@ -50,11 +50,16 @@ def _balance_of(row: Row, mark: str) -> int | None:
     return -abs(cents) if is_overdrawn else cents
 
 
+def read_running_balance(layout: Layout, row: Row, mark: str) -> int | None:
+    """Return the cents in a row's column of balances, if it has any."""
+    amount = parse_amount(row.cell(layout.column("balance")))
+    return amount.cents(mark) if amount else None
+
+
 def _check_running(
     layout: Layout, rows: Sequence[Row], amounts: Sequence[int], mark: str
 ) -> set[int] | None:
-    cells = (parse_amount(row.cell(layout.column("balance"))) for row in rows)
-    balances = [amount.cents(mark) if amount else None for amount in cells]
+    balances = [read_running_balance(layout, row, mark) for row in rows]
     if sum(balance is not None for balance in balances) < 2:
         return None
     steps = list(zip(rows, amounts, balances, strict=True))

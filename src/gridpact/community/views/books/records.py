@@ -7,7 +7,11 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.billing.issue_log import MemberDocument
 from gridpact.community.database.cache import cache_query
-from gridpact.community.database.invoices import select_documents, select_owners
+from gridpact.community.database.invoices import (
+    select_documents,
+    select_locked_years,
+    select_owners,
+)
 from gridpact.community.database.journal import select_journal
 from gridpact.community.database.other_entries import select_vouchers
 from gridpact.community.database.period_facts import PeriodFacts, read_period_facts
@@ -57,6 +61,8 @@ class Records:
     """The reductions that take VAT back, by document and rate."""
     facts: dict[str, PeriodFacts]
     """The fees and VAT statuses with which periods were invoiced."""
+    locked_years: dict[str, int]
+    """The last year that was locked when a document was issued, by the document's number."""
 
     @property
     def own_documents(self) -> list[MemberDocument]:
@@ -66,6 +72,17 @@ class Records:
     def documents_of_year(self, year: int) -> list[MemberDocument]:
         """Return the community's own documents that are dated in a year."""
         return [item for item in self.own_documents if item.document.issued.year == year]
+
+    def find_tax_day(self, document: Document) -> date:
+        """Return the day that decides the period of a document's VAT."""
+        # Input VAT is deductible only with the document, and penalties are no supply.
+        is_sale = document.kind == "invoice" and document.purpose != "penalties"
+        supplied = min(document.last_day, document.issued)
+        locked_year = self.locked_years.get(document.number, 0)
+        is_locked = supplied.year <= min(locked_year, document.issued.year - 1)
+        if is_sale and self.settings.general_profile.local.vat_by_supply and not is_locked:
+            return supplied
+        return document.issued
 
     def find_member(self, name: str) -> str:
         """Return the id of the member with this id, member number or name.
@@ -93,6 +110,7 @@ class Records:
 
 
 read_reductions = cache_query(select_write_off_vat)
+_read_locked_years = cache_query(select_locked_years)
 
 
 @cache_query
@@ -136,6 +154,7 @@ def read_records(office: Office) -> Records:
         list_incomplete(office),
         list(reductions),
         read_period_facts(office.folder),
+        _read_locked_years(office.folder),
     )
 
 

@@ -12,7 +12,7 @@ from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from gridpact.community.views.books.cash_report import CashReport
     from gridpact.community.views.books.entries import EntryRow
@@ -185,10 +185,11 @@ def tabulate_vat(result: YearResult) -> Table:
     return Table(Message("VAT totals"), header, rows, total)
 
 
-def _list_vat_notes(result: YearResult) -> list[Message]:
+def _list_vat_notes(result: YearResult) -> Iterator[Message]:
+    if result.is_vat_by_supply and result.vat:
+        yield Message("VAT on sales counts in the year of supply, unless that was locked already.")
     if any(not row.rate_permille for row in result.reverse_charge):  # The profile has no rate.
-        return [Message("The VAT that the community owes under reverse charge is not included.")]
-    return []
+        yield Message("The VAT that the community owes under reverse charge is not included.")
 
 
 def _tabulate_balances(result: YearResult, cash: CashReport) -> Table:

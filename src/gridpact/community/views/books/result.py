@@ -1,4 +1,4 @@
-"""The year's VAT totals, result and trial balance. Documents count in the year of their date."""
+"""The year's result and trial balance by the documents' dates, and its VAT by their tax days."""
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
@@ -82,6 +82,8 @@ class YearResult:
 
     The same amount is input VAT, so it is payable only as far as it is not deductible.
     """
+    is_vat_by_supply: bool = False
+    """Whether `vat` has sales in the year of their supply, unlike `rows` and `balances`."""
 
 
 def compute_result(records: Records, year: int) -> YearResult:
@@ -127,7 +129,8 @@ def compute_result(records: Records, year: int) -> YearResult:
         unknown_rows=[
             d.number
             for d in documents
-            if d.issued.year == year and d.number in records.unknown_rows
+            if d.number in records.unknown_rows
+            and year in (d.issued.year, records.find_tax_day(d).year)
         ],
         result_cents=sum(row.cents for row in rows),
         from_earlier_years_cents=sum(
@@ -146,6 +149,7 @@ def compute_result(records: Records, year: int) -> YearResult:
         vat_payable_cents=payable_cents + lost_cents,
         balances=_compute_balances(records, year, sum(lost[key] for key in lost if key < year)),
         reverse_charge=reverse_charge,
+        is_vat_by_supply=records.settings.general_profile.local.vat_by_supply,
     )
 
 
@@ -155,9 +159,10 @@ def _net_income(document: Document) -> int:
 
 def _list_vat(records: Records, year: int) -> Iterator[VatRow]:
     """Yield the amounts of the year's documents, reductions and other entries."""
-    for _, _, document in records.documents_of_year(year):
-        for total in separate_untaxed(document).vat_totals:
-            yield _build_row(document, total.multiply(sign_of(document)))
+    for _, _, document in records.own_documents:
+        if records.find_tax_day(document).year == year:
+            for total in separate_untaxed(document).vat_totals:
+                yield _build_row(document, total.multiply(sign_of(document)))
     for day, _, number, total in records.reductions:
         if day.year == year:
             yield _build_row(records.documents[number].document, total.multiply(-1))

@@ -47,7 +47,7 @@ def test_camt_transaction_with_all_details(cents, role, own, name_path):
     remittance = "June rate NOTPROVIDED RF18 thanks"
     assert astuple(row) == (
         *(DAY, cents, text, "T1", "", "s.xml:1"),
-        *(ADA, "Ada M", remittance, "E1", "M1", "P1", 0, False),
+        *(ADA, "Ada M", remittance, "E1", "M1", "P1", 0, False, None),
     )
 
 
@@ -155,7 +155,7 @@ def test_mt940_entry_with_all_details(details, text):
     assert (statement.name, statement.balance_checked) == ("s.sta", True)
     assert astuple(*statement.rows) == (
         *(DAY, -1300, f"{text or details} | {reference} | extra", "", "AC04", "s.sta:5"),
-        *(ADA, "Ada M", "June", "E1", "M1", "B1", 0, False),
+        *(ADA, "Ada M", "June", "E1", "M1", "B1", 0, False, 8700),
     )
 
 
@@ -172,7 +172,7 @@ def test_mt940_entry_with_all_details(details, text):
 )
 def test_mt940_entry_without_structured_details(details, text):
     (row,) = read_swift(":61:260716D13,00NTRFNONREF", *details).rows
-    assert astuple(row) == astuple(BankRow(DAY, -1300, text, place="s.sta:5"))
+    assert astuple(row) == astuple(BankRow(DAY, -1300, text, place="s.sta:5", balance_cents=8700))
 
 
 @pytest.mark.parametrize(("original", "cents"), [("0,01", -1299), ("13,00", 0), ("14,00", 0)])

@@ -251,10 +251,6 @@ def test_balances_reveal_a_second_equal_payment_in_the_rest_of_a_day(office, ope
         )
         book(office, [path], unlock(office.folder / KEY), TODAY)
     assert list_codes(check_statements(office)) == ["balance_differs"]
-    path.write_text(
-        f":20:1\n:25:{OWN}\n:28C:1\n:60F:C260714EUR100,00\n"
-        + 2 * ":61:2607140714C10,00NTRFNONREF\n:86:Strom\n"
-        + ":62F:C260714EUR120,00\n"
-    )
-    book(office, [path], unlock(office.folder / KEY), TODAY)
+    assert [e.state for e in entries_of(office).values()] == ["unmatched", "possible_duplicate"]
+    book(office, [], unlock(office.folder / KEY), TODAY, ignored=["E2"])
     assert check_statements(office) == []

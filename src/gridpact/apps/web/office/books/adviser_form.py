@@ -29,7 +29,7 @@ def fill_form(text: str, program: str) -> Form:
     """Return the form with a table's numbers; raise InputError if the table is invalid."""
     table = parse_table(text, program)
     if isinstance(table, DatevTable):
-        values = {name: getattr(table, name) for name in (*_DATEV_RANGES, "supply_dates")}
+        values = {name: getattr(table, name) for name in _DATEV_RANGES}
     else:
         values = {name: case.key for name, case in table.vat.items() if name in _BMD_CASES}
     return Form({name: str(value) for name, value in values.items() if value})
@@ -45,7 +45,6 @@ def apply_form(form: Form, text: str, program: str) -> str:
     if isinstance(table, DatevTable):
         numbers = {name: _read_number(form, name, *span) for name, span in _DATEV_RANGES.items()}
         changes |= {(name,): number for name, number in numbers.items()}
-        changes["supply_dates",] = form.read_flag("supply_dates")
         if (length := numbers["account_length"]) and length != table.account_length:
             for path, number in _list_accounts(table):
                 changes[path] = _resize(number, length - table.account_length)

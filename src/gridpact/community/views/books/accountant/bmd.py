@@ -42,10 +42,10 @@ def _format_row(row: Row, table: BmdTable) -> str:
     vat_cents = amount.vat_cents - amount.owed_cents
     # Only the sign decides between debit and credit. A cancellation stays on its document's side.
     sides = {"invoice": _DEBIT, "credit_note": _CREDIT}
-    day = f"{booking.day:%d.%m.%Y}"
+    days = (f"{day:%d.%m.%Y}" for day in (booking.day, booking.tax_day or booking.day))
     period = f" {format_period(*booking.supply)}" if booking.supply else ""
     cells = (
-        *("0", *accounts, booking.voucher, day, day, table.symbols[booking.kind]),
+        *("0", *accounts, booking.voucher, *days, table.symbols[booking.kind]),
         sides.get(booking.kind, _DEBIT if cents > 0 else _CREDIT),
         str(Decimal(amount.rate_permille) / 10).replace(".", ",") if row.key else "",
         str(row.key or ""),

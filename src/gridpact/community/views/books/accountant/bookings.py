@@ -64,6 +64,8 @@ class Booking(NamedTuple):
     text: str
     supply: tuple[date, date] | None = None
     """The first and the last day of the period that a document bills."""
+    tax_day: date | None = None
+    """The day that decides the period of a document's VAT; None stands for `day`."""
     is_opening: bool = False
     """Whether this is an opening balance, so that a carry-forward account replaces `account`."""
 
@@ -145,6 +147,7 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
                     category=category,
                     text=" ".join(filter(None, [voucher, *details])),
                     supply=_find_supply(document),
+                    tax_day=records.find_tax_day(document) if document else None,
                     is_opening=is_opening and pair.account is not Account.SHARES,
                 )
             )

@@ -103,22 +103,17 @@ def _format_row(row: Row, table: DatevTable) -> str:
         "Sachverhalt L+L": str(table.reverse_charge_case or "") if amount.is_reverse_charge else "",
         "Festschreibung": "0",  # An empty field would lock the whole batch.
     }
-    return ";".join((_EMPTY_ROW | values | _format_supply(booking, table)).values())
+    return ";".join((_EMPTY_ROW | values | _format_supply(booking)).values())
 
 
-def _format_supply(booking: Booking, table: DatevTable) -> dict[str, str]:
+def _format_supply(booking: Booking) -> dict[str, str]:
     """Return the fields for a document's period of supply. Source: [DATEVSUPPLY]."""
     if booking.supply is None:
         return {}
-    values = {
+    return {
         "Beleginfo - Art 1": '"Leistungszeitraum"',
         "Beleginfo - Inhalt 1": f'"{format_period(*booking.supply)}"',
-    }
-    if table.supply_dates:
         # DATEV allows no date of supply after the document's date.
-        supplied = min(booking.supply[1], booking.day)
-        # Output VAT arises with the supply, but input VAT is deductible only with the document.
-        taxed = supplied if booking.kind == "invoice" else booking.day
-        values["Leistungsdatum"] = f"{supplied:%d%m%Y}"
-        values["Datum Zuord. Steuerperiode"] = f"{taxed:%d%m%Y}"
-    return values
+        "Leistungsdatum": f"{min(booking.supply[1], booking.day):%d%m%Y}",
+        "Datum Zuord. Steuerperiode": f"{booking.tax_day or booking.day:%d%m%Y}",
+    }

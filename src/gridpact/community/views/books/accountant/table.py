@@ -88,8 +88,6 @@ class DatevTable(AccountTable, frozen=True, kw_only=True):
     chart: Annotated[str, Meta(pattern=r"^([0-9]{2})?\Z")] = ""
     first_month: Annotated[int, Meta(ge=1, le=12)] = 1
     reverse_charge_case: Annotated[int, Meta(ge=1, le=999)] | None = None
-    supply_dates: bool = True
-    """Whether DATEV books a document in the period of its supply (Leistungsdatum)."""
     known_keys: ClassVar[dict[int, str]] = {
         2: "sales_7",
         3: "sales_19",
@@ -145,7 +143,8 @@ def read_table_text(folder: Path, program: str) -> str:
     """Return the text of the community's table, or else of the program's first included one."""
     path = locate_table(folder, program)
     text = read_text(path) if path.exists() else read_chart(program, CHARTS[program][0])
-    return text.replace("\r\n", "\n")
+    # Tables that were saved before 0.8.0 have a choice that the tax profile now makes.
+    return re.sub(r"(?m)^[ \t]*supply_dates[ \t]*=.*\n?", "", text.replace("\r\n", "\n"))
 
 
 def parse_table(text: str, program: str) -> DatevTable | BmdTable:
