@@ -11,6 +11,7 @@ from functools import cache
 import msgspec
 import numpy as np
 from tests.support.bargain_harness import (
+    RULES,
     Proof,
     bid_of,
     bids_of,
@@ -20,6 +21,7 @@ from tests.support.bargain_harness import (
     terms_of,
 )
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET, SLOT, TARIFF, Bench
+from tests.support.real_market import RealBench
 
 from gridpact.core.codec import Wire
 from gridpact.core.model import AccountMode, Certificate, MicrogridBid, Phase, SlotTariff
@@ -34,6 +36,7 @@ from gridpact.ledger.rules.transactions import (
 )
 from gridpact.markets.microgrid.exact.array_codec import pack
 from gridpact.markets.microgrid.rules import BargainRules, BargainWeight
+from gridpact.markets.microgrid.solver.clearing import solve_storage_clearing
 
 BARGAINS = "mg"
 """Name of the Nash bargaining market."""
@@ -53,6 +56,11 @@ MARKET_OF_BARGAINS = Market(
 EVENING = SlotTariff(900_000, 70_000, 20_000, "north", DAY)
 WEIGHTS = {"max": 0, "ned": 1, "sun": 1}
 STORE = Storage(100, 1000, 1000, 0, 10**8, 10**7, 10**7)
+STORING = {
+    "ann": bid_of([0, 1000], [0, 0], [0, 0], storage=Storage(1000, 1000, 1000, 0, 10**9, 0, 0)),
+    "sun": bid_of([0, 0], [0, 0], [1000, 0]),
+}
+"""Ann stores Sun's energy for her next slot."""
 
 
 def bids() -> dict[str, MicrogridBid]:
@@ -264,6 +272,34 @@ def clearings(make: Make, odd: object, auditor: str, operator: str, order_s: int
         make("a slot that costs more than held", operator, here(start_s=DEFERRED_S), loss),
         one("", sound()),
         one("", pair(lambda _: None), "sun"),
+    ]
+
+
+def storage_world() -> Bench:
+    """Return a real market whose closed slot has the bids of `STORING`."""
+    bench = RealBench(*STORING, market=Market(MARKET, LENGTH_S, "microgrid", RULES), slots=2)
+    bench.accept(*(bench.microgrid(name, bid) for name, bid in STORING.items()))
+    bench.move(Phase.CLOSED)
+    return bench
+
+
+def list_storage_rows(make: Make, operator: str) -> list[object]:
+    """Rows of clearings that change stored energy."""
+    terms = msgspec.structs.replace(terms_of(2), fee_per_side_micro_per_kwh=10_000)
+    proof = solve_storage_clearing(RULES, terms, STORING)[0].certificate
+    body = ProposeClearing(MARKET, SLOT, [])
+
+    def one(faults: str, **numbers: int) -> object:
+        changes = {name: pack(np.array([[[number]]])) for name, number in numbers.items()}
+        return make(faults, operator, body, msgspec.structs.replace(proof, **changes))
+
+    return [
+        make("no role", "ann", body, proof),
+        make("no later plan", operator, body, msgspec.structs.replace(proof, later_plan=b"")),
+        one("a positive dual, too much power", later_duals=1, later_plan=-1001),
+        one("too much power", later_plan=-1001),
+        one("an idle storage", later_plan=0),
+        one(""),
     ]
 
 

@@ -39,7 +39,7 @@ from gridpact.core.model import (
     TieRule,
     Verdict,
 )
-from gridpact.core.model.microgrids import SteppedBid
+from gridpact.core.model.microgrids import SteppedBid, StorageCertificate
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.app.application import (
     Application,
@@ -429,7 +429,9 @@ class Bench:
         salt: bytes = b"",
     ) -> Signed:
         body = ProposeClearing(market, slot_s, list(left_out))
-        return self.write(sender, Kind.CLEARING, body, certificate, salt=salt)
+        is_storage = isinstance(certificate, StorageCertificate)
+        kind = Kind.STORAGE_CLEARING if is_storage else Kind.CLEARING
+        return self.write(sender, kind, body, certificate, salt=salt)
 
     def curtailment(
         self,

@@ -32,6 +32,7 @@ from gridpact.ledger.days.types import (
     midnight_s,
 )
 from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.genesis import DEFAULT_LIMITS
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Barrier, Kind
@@ -45,7 +46,7 @@ RETAIL, FEED_IN, FEE = 300_000, 80_000, 20_000
 class RealBench(Bench):
     """A real market without a timetable, with members and the open slots of one day."""
 
-    def __init__(self, *members, market=None, slots=1, rules=None, **terms):
+    def __init__(self, *members, market=None, slots=1, rules=None, limits=DEFAULT_LIMITS, **terms):
         self.members, self.slots = members, slots
         self.lines = defaultdict(list)
         self.versions = defaultdict(int)
@@ -53,7 +54,7 @@ class RealBench(Bench):
         defaults = {"timetable": None, "own_supplier": 1}
         terms = replace(TERMS, **defaults | {"readings": ReadingSource.METERING_OPERATOR} | terms)
         genesis = with_one_seat(
-            genesis_with(SimulatedKeys(7), parties=[("gridco", Role.GRID_COMPANY)])
+            genesis_with(SimulatedKeys(7), limits=limits, parties=[("gridco", Role.GRID_COMPANY)])
         )
         super().__init__(with_terms(replace(genesis, markets=[self.market]), terms), rules=rules)
         for name in members:

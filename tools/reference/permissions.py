@@ -182,7 +182,7 @@ PERMISSIONS = (
     ),
     Permission(
         "Move due phases, send verified results",
-        "phase clearing block_proposal participation",
+        "phase clearing storage_clearing block_proposal participation",
         office="yes",
         operators="yes",
         validator="yes",

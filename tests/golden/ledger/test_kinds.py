@@ -101,7 +101,15 @@ from gridpact.core.model.certificates import (
     Zone,
     ZoneDay,
 )
-from gridpact.core.model.microgrids import GreenStep, SlotSteps, SteppedBid, Storage, Turbine
+from gridpact.core.model.microgrids import (
+    Carry,
+    GreenStep,
+    SlotSteps,
+    SteppedBid,
+    Storage,
+    StorageCertificate,
+    Turbine,
+)
 from gridpact.core.model.preferences import Preference
 from gridpact.core.model.trace_jobs import (
     ProviderStanding,
@@ -414,6 +422,10 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
             first_transfer_nano=[-330_000_000, 330_000_000],
         ),
     ),
+    Kind.STORAGE_CLEARING: (
+        ProposeClearing("mg", SLOT, []),
+        StorageCertificate(b"p", b"d", b"b", b"a", b"", [6], [7], [0], [0], b"later", b"duals"),
+    ),
     Kind.MEMBER_CARBON: (
         AllotMemberCarbon("lv1", SLOT, "ann", TIME_MS),
         MemberCarbonPayload([PART, PART]),
@@ -622,6 +634,7 @@ case(SlotReadings([READING], [msgspec.structs.replace(READING, version=1)]))
 case(SlotBid(12, MICROGRID, 1_080_000_000))
 case(SlotSteps(STEPPED.lower_steps))
 case(AGREEMENT)
+case(Carry("2023-11-14", -37_500_000))
 case(Clearing(["mite"], 1_080_000_000, HASH, [AGREEMENT]))
 case(BillLine(SLOT, LineKind.GRID_IMPORT, -1, "ann.meter/v1", 400, 600_000, 120_000_000))
 BILL = Bill(

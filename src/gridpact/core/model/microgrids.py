@@ -153,7 +153,29 @@ class Certificate(Wire, frozen=True):
     transfer_nano: list[Int64]
     """Transfer of each microgrid for the whole window; + = receives."""
     first_transfer_nano: list[Int64]
-    """Transfer for the first period alone, which a rolling market pays."""
+    """Transfer for the first period alone, without the value of stored energy."""
+
+
+class StorageCertificate(Certificate, frozen=True):
+    """Certificate that also proves the value of the stored energy that the first period leaves.
+
+    It has a plan without trade for the later periods, for each microgrid whose storage the joint
+    plan leaves at another content than its stand-alone plan. To keep the certificate small, only
+    the storage is stated; the cheapest dispatch of everything else follows from it.
+    """
+
+    later_plan: Packed
+    """Charge in Wh; negative for a discharge."""
+    later_duals: Packed
+    """Dual values of the STORED rows; none is positive."""
+
+
+class Carry(Wire, frozen=True):
+    """The difference between a microgrid's agreed and bargained transfers, until midnight."""
+
+    billing_day: Name
+    amount_nano: Int64
+    """+ = it was agreed more than the bargain gave it."""
 
 
 class Flow(Wire, frozen=True):
@@ -162,7 +184,10 @@ class Flow(Wire, frozen=True):
     counterparty: Name
     energy_wh: PositiveQuantity
     compensation_micro_per_kwh: Natural
-    """Compensation that the seller owes per undelivered kWh. Source: [AEPS22], eq. (19)."""
+    """Compensation that the seller owes per undelivered kWh. Source: [AEPS22], eq. (19).
+
+    Where only confirmed energy is paid, the buyer's copy has the highest price that it may pay.
+    """
 
 
 class Agreement(Wire, frozen=True):

@@ -210,6 +210,7 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     Kind.READING_BATCH: _is_derived_batch,
     # Solver results, which every replica verifies.
     Kind.CLEARING: None,
+    Kind.STORAGE_CLEARING: None,
     Kind.BLOCK_PROPOSAL: None,
     # The grid: limits leave the guaranteed power, and every replica recomputes the paths.
     Kind.GRID_LIMITS: None,

@@ -16,7 +16,7 @@ class AgreedTransfer(Wire, frozen=True):
     sold_wh: Natural
     bought_wh: Natural
     compensation_micro_per_kwh: Int64
-    """The retail price plus the buyer's premium for green energy; 0 without purchases."""
+    """The retail price plus the buyer's premium for green or stored energy; 0 without purchases."""
 
 
 def split_transfers(
@@ -27,7 +27,7 @@ def split_transfers(
     Confirmed energy is first valued at the grid's prices. What buyers then pay more than sellers
     get is the gain from trade, which is split in proportion to the confirmed part of each member's
     agreed gain. With full delivery these are the agreed transfers, unless one of them leaves a
-    member worse off than the grid by more than its own premium for green energy.
+    member worse off than the grid by more than its own premium.
 
     Args:
         sold_wh: the confirmed energy of each member; negative if it bought.

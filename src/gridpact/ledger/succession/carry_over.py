@@ -27,9 +27,10 @@ _CHAIN_NAMESPACES = frozenset(
         ),
         *("endorsement", "participation", "accuracy"),
         *(PAUSE, HANDOVER, IMPORT),
+        "bargain-carry",
     }
 )
-"""Namespaces that describe a chain and its validators. They are never carried."""
+"""Namespaces that describe a chain and its validators, or lapse at midnight. None is carried."""
 _CONSORTIUM_NAMESPACES = frozenset(
     {
         *("policy", "agreed-vat", "agreed-prices", "founder", "takeovers", "erasure"),

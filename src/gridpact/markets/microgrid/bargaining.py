@@ -27,23 +27,25 @@ from gridpact.core.model import (
     SlotTariff,
     Verdict,
 )
-from gridpact.core.model.microgrids import PERIODS_MAX, SlotSteps
+from gridpact.core.model.microgrids import PERIODS_MAX, SlotSteps, StorageCertificate
 from gridpact.core.units import fits_int64, money_nano
 from gridpact.ledger.kernel import AmountOverflowError, Draft, Leg, account_key, owner_of
 from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.rules.admission import admit, is_metered
 from gridpact.ledger.rules.genesis import Genesis, Market
-from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.interfaces import Call, rules_version
 from gridpact.ledger.rules.keys import position_group, position_key, slot_key
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import (
     BidPayload,
     CancelOrder,
+    Kind,
     PlaceBid,
     ProposeClearing,
     SteppedBidPayload,
 )
 from gridpact.markets.microgrid.bid_limits import check_bid
+from gridpact.markets.microgrid.carry import agree_transfers, counts_stored_energy
 from gridpact.markets.microgrid.demand_steps import (
     lower_steps,
     mean_loss_micro_per_kwh,
@@ -53,6 +55,11 @@ from gridpact.markets.microgrid.demand_steps import (
 from gridpact.markets.microgrid.network_fee import counts_fee_once, halve_fee, move_fee_to_buyer
 from gridpact.markets.microgrid.rules import BargainRules, bargain_rules
 
+CLEARING_KINDS = {Certificate: Kind.CLEARING, StorageCertificate: Kind.STORAGE_CLEARING}
+"""The transaction that proposes each type of certificate."""
+CERTIFICATE_TYPES: dict[int, type[Certificate]] = {
+    kind: payload for payload, kind in CLEARING_KINDS.items()
+}
 _FIRST_CLEARING_VERDICT = 60
 
 
@@ -207,18 +214,28 @@ def bids_of(draft: Draft, market: str, start_s: int) -> dict[str, SlotBid]:
 # Clearings
 
 
+def propose_storage_clearing(
+    call: Call, body: ProposeClearing, payload: StorageCertificate
+) -> Verdict:
+    """Propose a clearing that changes stored energy, in a bargain that counts it.
+
+    Rejections: those of `propose_clearing`.
+    """
+    return propose_clearing(call, body, payload)
+
+
 def propose_clearing(call: Call, body: ProposeClearing, payload: Certificate) -> Verdict:
     """Verify a clearing in exact integers, and store it if it is the best so far.
 
-    One bid must not block all others, so a proposer may exclude microgrids, such as one whose
-    storage shifts more into the first slot than the deposits cover. A clearing with fewer
+    One bid must not block all others, so a proposer may exclude microgrids. Where agreed energy is
+    paid, a storage can shift more into the first slot than a deposit covers. A clearing with fewer
     exclusions always ranks higher.
 
     Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, MECHANISM_WRONG, NOT_CLEARING, LEFT_OUT_WRONG, then
     the first failed check of the certificate (CLEARING_BIDS_WRONG to
     CLEARING_FIRST_TRANSFERS_WRONG), DEPOSIT_SHORT; OVERFLOW of the total cost.
     """
-    from gridpact.markets.microgrid.exact import plan_of, verify
+    from gridpact.markets.microgrid.exact import plan_of
 
     draft, start_s = call.draft, body.slot_start_s
     market = call.rules.markets.get(body.market)
@@ -237,24 +254,19 @@ def propose_clearing(call: Call, body: ProposeClearing, payload: Certificate) ->
     if body.left_out != [owner for owner in all_bids if owner not in bids] or not bids:
         return Verdict.LEFT_OUT_WRONG
     terms = read_clearing_terms(draft, call.rules.genesis, market, start_s)
-    failure = verify(
-        terms,
-        [stored.bid for stored in bids.values()],
-        weights_of(rules, bids),
-        payload,
-        rules.gap_ppb,
-    )
-    if failure:
-        return Verdict(_FIRST_CLEARING_VERDICT + failure)
-    plan = plan_of(payload, len(bids), len(terms.retail_micro_per_kwh))
     offered = {owner: stored.bid for owner, stored in bids.items()}
-    first = plan[:, :, 0].tolist()
-    agreements = agreements_of(terms, offered, first, payload.first_transfer_nano)
+    counts_storage = counts_stored_energy(draft, rules_version(call.rules, draft), market, start_s)
+    transfer_nano = _verify_transfers(rules, terms, offered, payload, counts_storage=counts_storage)
+    if isinstance(transfer_nano, Verdict):
+        return transfer_nano
+    first = plan_of(payload, len(bids), len(terms.retail_micro_per_kwh))[:, :, 0].tolist()
+    agreements = agreements_of(terms, offered, first, transfer_nano)
     if counts_fee_once(draft, call.rules.genesis, market, start_s):
         fee = slot.tariff.network_fee_micro_per_kwh
         agreements = [move_fee_to_buyer(agreement, fee) for agreement in agreements]
     deposits_nano = [stored.escrow_nano for stored in bids.values()]
-    if any(
+    # Otherwise `agree_transfers` keeps the agreements within the deposits.
+    if not counts_storage and any(
         agreement.escrow_nano > deposit
         for agreement, deposit in zip(agreements, deposits_nano, strict=True)
     ):
@@ -262,6 +274,32 @@ def propose_clearing(call: Call, body: ProposeClearing, payload: Certificate) ->
     clearing = summarize_clearing(body, payload, agreements)
     _keep_best(call, clearing_key(body.market, start_s), clearing)
     return Verdict.ACCEPTED
+
+
+def _verify_transfers(
+    rules: BargainRules,
+    terms: MicrogridTerms,
+    bids: Mapping[str, MicrogridBid],
+    certificate: Certificate,
+    *,
+    counts_storage: bool,
+) -> list[int] | Verdict:
+    """Return the first slot's bargained transfers, or the failed check of the certificate."""
+    from gridpact.markets.microgrid.exact import ClearingVerdict, verify
+    from gridpact.markets.microgrid.exact.bargain import transfers_nano
+    from gridpact.markets.microgrid.exact.stored_energy import LaterPlans
+
+    offered, weights = list(bids.values()), weights_of(rules, bids)
+    if failure := verify(terms, offered, weights, certificate, rules.gap_ppb):
+        return Verdict(_FIRST_CLEARING_VERDICT + failure)
+    if not counts_storage:
+        if isinstance(certificate, StorageCertificate):
+            return Verdict.CLEARING_SHAPE_WRONG
+        return certificate.first_transfer_nano
+    savings_pico = LaterPlans(terms, offered, certificate).verify(rules.gap_ppb)
+    if isinstance(savings_pico, ClearingVerdict):
+        return Verdict(_FIRST_CLEARING_VERDICT + savings_pico)
+    return transfers_nano(savings_pico, weights)
 
 
 def summarize_clearing(
@@ -366,6 +404,10 @@ def clear_bargain(draft: Draft, market: Market, start_s: int, slot: SlotState) -
         owners = [owner for owner in bids if owner not in clearing.left_out]
         agreed = dict(zip(owners, clearing.agreements, strict=True))
         draft.delete(key)
+        if counts_stored_energy(draft, draft.rules_version, market, start_s):
+            tariffs = tariffs_of_window(draft, market, start_s)
+            weights = weights_of(cast("BargainRules", market.rules), owners)
+            agreed = agree_transfers(draft, market.market, tariffs, bids, agreed, weights)
     for owner, stored in bids.items():
         promise = agreed.get(owner)
         freed = stored.escrow_nano - (promise.escrow_nano if promise is not None else 0)

@@ -34,6 +34,20 @@ def later_steps(steps: Sequence[GreenStep], period: int) -> list[GreenStep]:
     return [msgspec.structs.replace(step, energy_wh=step.energy_wh[period:]) for step in steps]
 
 
+def advance_bid(bid: MicrogridBid, content_uwh: int) -> MicrogridBid:
+    """Return the bid without its first period, starting from the clamped storage content."""
+    store = bid.storage
+    content = min(max(content_uwh, store.content_min_uwh), store.content_max_uwh)
+    later = msgspec.structs.replace(
+        without_steps(bid),
+        load_wh=bid.load_wh[1:],
+        green_demand_wh=bid.green_demand_wh[1:],
+        renewable_wh=bid.renewable_wh[1:],
+        storage=msgspec.structs.replace(store, content_start_uwh=content),
+    )
+    return with_steps(later, later_steps(lower_steps(bid), 1))
+
+
 def fit_steps(
     steps: Sequence[GreenStep], stated_wh: Sequence[int], demand_wh: Sequence[int]
 ) -> list[GreenStep]:

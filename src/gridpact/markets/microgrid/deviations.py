@@ -54,6 +54,9 @@ def list_shortfalls(
             continue
         agreed = agreements[buyer]
         mean = floor_divide(-agreed.transfer_nano, sum(own.energy_wh for own in agreed.purchases))
+        if agreed.purchases[0].compensation_micro_per_kwh > flow.compensation_micro_per_kwh:
+            # The higher price that a buyer may pay for charging must not raise its damages.
+            mean = min(mean, flow.compensation_micro_per_kwh - tariff.network_fee_micro_per_kwh)
         price, sent_short_wh = max(0, mean), flow.energy_wh - sent_wh
         # As we read the paper, a buyer sells unused energy to the grid. Here the seller does.
         resale = max(0, tariff.feed_in_micro_per_kwh)

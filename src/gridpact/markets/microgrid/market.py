@@ -3,7 +3,7 @@
 from collections import Counter
 
 from gridpact.core.model import Agreement, Clearing, Phase, Reading, Role, Side, SlotBid, SlotState
-from gridpact.core.model.microgrids import SlotSteps
+from gridpact.core.model.microgrids import Carry, SlotSteps
 from gridpact.ledger.days.slot_settlement import RealSettlement, settles_as_real
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules.genesis import Market
@@ -22,6 +22,7 @@ from gridpact.markets.microgrid.bargaining import (
     place_bid,
     place_stepped_bid,
     propose_clearing,
+    propose_storage_clearing,
 )
 from gridpact.markets.microgrid.billing import (
     BargainSettlement,
@@ -31,6 +32,7 @@ from gridpact.markets.microgrid.billing import (
     list_pairs,
     metered_in,
 )
+from gridpact.markets.microgrid.carry import CARRY, STORED_ENERGY_SINCE
 from gridpact.markets.microgrid.deviations import list_shortfalls, settle_deviations
 from gridpact.markets.microgrid.rules import BargainRules, rule_problems
 from gridpact.markets.microgrid.settlement import charged_wh, deliver, deliver_export
@@ -160,6 +162,9 @@ _MECHANISM = Mechanism(
         Kind.BID: KindRule(Role.MEMBER, place_bid),
         Kind.STEPPED_BID: KindRule(Role.MEMBER, place_stepped_bid, since=5),
         Kind.CLEARING: KindRule(Role.OPERATOR | Role.VALIDATOR, propose_clearing),
+        Kind.STORAGE_CLEARING: KindRule(
+            Role.OPERATOR | Role.VALIDATOR, propose_storage_clearing, since=STORED_ENERGY_SINCE
+        ),
     },
     leaves=(
         Leaf("bids", SlotBid, Privacy.OWNED, of_slot, of_a_slot=True, held_nano=_bid_nano),
@@ -168,6 +173,7 @@ _MECHANISM = Mechanism(
         ),
         Leaf("clearing", Clearing, Privacy.SEALED),
         Leaf("steps", SlotSteps, Privacy.OWNED, of_slot, of_a_slot=True),
+        Leaf(CARRY, Carry, Privacy.OWNED),
     ),
     since=GENESIS3_RULES,
 )

@@ -8,7 +8,7 @@ __all__ = ["BargainRules", "BargainWeight", "bargain_rules", "rule_problems"]
 
 LONGEST_DAY_S = 25 * 3600
 PLACES_MAX = 2_500
-"""Limit on members x slots per day; each such pair takes up to 90 of a certificate's 250 kB."""
+"""Limit on members x slots per day; each such pair takes up to 98 of a certificate's 250 kB."""
 
 
 def microgrid_market(market: str, slot_length_s: int) -> Market:

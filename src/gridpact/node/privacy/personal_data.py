@@ -29,7 +29,8 @@ from gridpact.node.storage.tables import LedgerTables
 NAMED_MAX = 8
 """Maximum number of participants listed in an error message."""
 _REGISTRATIONS = (Kind.REGISTER_METER, Kind.IMPORT_STATE)
-_SHARED_KINDS = (Kind.ISSUE_CERTIFICATES, Kind.REPORT_OFFICIAL, Kind.CLEARING)
+_CLEARINGS = (Kind.CLEARING, Kind.STORAGE_CLEARING)
+_SHARED_KINDS = (Kind.ISSUE_CERTIFICATES, Kind.REPORT_OFFICIAL, *_CLEARINGS)
 _CHECKS = (Kind.CONFIRM_READINGS, Kind.RELEASE_READINGS)
 """Kinds whose payload has the hashes of other members' readings, which no member may receive."""
 
@@ -99,7 +100,7 @@ def scan_payloads(store: LedgerTables, participant: str) -> Iterator[int | None]
             or (kind == Kind.IMPORT_STATE and _imports_shared_entry(own, participant))
             or not parties.isdisjoint(_members_in_payload(own))
             or not devices.isdisjoint(_devices_in_payload(own))
-            or (kind == Kind.CLEARING and _slot_of(body) in bid_slots)
+            or (kind in _CLEARINGS and _slot_of(body) in bid_slots)
         )
         yield own.row.seq if is_erased and own.row.sealed is not None else None
 

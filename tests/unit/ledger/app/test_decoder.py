@@ -41,7 +41,7 @@ from tests.support.trace_cases import TRACE_BODIES
 
 from gridpact.core.codec import Wire, decode, encode, sha256
 from gridpact.core.model import Certificate, Side, Verdict
-from gridpact.core.model.microgrids import GreenStep
+from gridpact.core.model.microgrids import GreenStep, StorageCertificate
 from gridpact.core.model.preferences import Preference
 from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.app.transaction_types import KINDS
@@ -203,6 +203,7 @@ def bodies() -> dict[Kind, Wire]:
         bench.microgrid("ann", bids_of()["ann"]),
         bench.microgrid("ann", with_steps(bids_of()["ann"], [GreenStep([1], 1)])),
         bench.clearing(Certificate(b"", b"", b"", b"", b"", [], [], [], [])),
+        bench.clearing(StorageCertificate(b"", b"", b"", b"", b"", [], [], [], [], b"", b"")),
         bench.reading("ann"),
         bench.batch("ann", [1, -1]),
         bench.member_carbon("ann", *ANN),

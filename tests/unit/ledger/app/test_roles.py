@@ -51,7 +51,7 @@ from tests.support.trace_cases import TRACE_BODIES
 
 from gridpact.core.codec import decode
 from gridpact.core.model import Certificate, Phase, Role, Side, Verdict
-from gridpact.core.model.microgrids import GreenStep
+from gridpact.core.model.microgrids import GreenStep, StorageCertificate
 from gridpact.core.model.preferences import Preference
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import Envelope
@@ -105,6 +105,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.BID: {Role.MEMBER},
     Kind.STEPPED_BID: {Role.MEMBER},
     Kind.CLEARING: {Role.OPERATOR, Role.VALIDATOR},
+    Kind.STORAGE_CLEARING: {Role.OPERATOR, Role.VALIDATOR},
     Kind.READING: {Role.METER, Role.METERING_OPERATOR},
     Kind.READING_BATCH: {Role.METER, Role.METERING_OPERATOR},
     Kind.REQUEST: {Role.MEMBER},
@@ -217,6 +218,7 @@ REPORT = ReportParticipation(MARKET, 1, "val-1", bytes(64), [("val-2", bytes(64)
 MICROGRID = bids_of()["ann"]
 STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
+STORAGE_PROOF = StorageCertificate(b"", b"", b"", b"", b"", [], [], [], [], b"", b"")
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
 WRITTEN |= GRID_BODIES | MOVE_BODIES | FUEL_BODIES | OWN_PRICE_BODIES | OVERRIDE_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
@@ -267,6 +269,7 @@ WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     Kind.BID: lambda bench, sender: bench.microgrid(sender, MICROGRID),
     Kind.STEPPED_BID: lambda bench, sender: bench.microgrid(sender, with_steps(MICROGRID, STEPS)),
     Kind.CLEARING: lambda bench, sender: bench.clearing(CERTIFICATE, sender=sender),
+    Kind.STORAGE_CLEARING: lambda bench, sender: bench.clearing(STORAGE_PROOF, sender=sender),
     Kind.READING: lambda bench, sender: bench.reading("ann", sender=sender),
     Kind.READING_BATCH: lambda bench, sender: bench.batch("ann", [1], sender=sender),
     Kind.REQUEST: lambda bench, sender: request(bench, sender, 1),

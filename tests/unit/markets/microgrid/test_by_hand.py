@@ -17,7 +17,7 @@ from gridpact.markets.microgrid.exact import (
     without_trade,
 )
 from gridpact.markets.microgrid.exact.account import Account
-from gridpact.markets.microgrid.exact.certificate import _within, rounding_pico
+from gridpact.markets.microgrid.exact.certificate import is_within_gap, rounding_pico
 
 MILLION = 10**6
 
@@ -159,7 +159,7 @@ def test_the_gap_tolerance_is_a_share_of_turnover_or_the_rounding_cost() -> None
     rounding = rounding_pico(case.window)
     assert rounding == (2 * (100 + 60 + 10) + 400) * MILLION
     cost, turnover = 2 * 10**9, 2 * 10**9
-    assert _within(0, cost, cost - rounding, turnover, rounding)
-    assert not _within(0, cost, cost - rounding - 1, turnover, rounding)
-    assert _within(500_000_000, cost, cost - turnover // 2, turnover, rounding)
-    assert not _within(500_000_000, cost, cost - turnover // 2 - 1, turnover, rounding)
+    assert is_within_gap(0, cost, cost - rounding, turnover, rounding)
+    assert not is_within_gap(0, cost, cost - rounding - 1, turnover, rounding)
+    assert is_within_gap(500_000_000, cost, cost - turnover // 2, turnover, rounding)
+    assert not is_within_gap(500_000_000, cost, cost - turnover // 2 - 1, turnover, rounding)

@@ -157,7 +157,7 @@ CHECKS: list[tuple[ClearingVerdict, str, Callable[[], Certificate], int]] = [
     ),
     (
         ClearingVerdict.GAP_TOO_WIDE,
-        "if not _within(gap_ppb, *joint, window.microgrids * rounding):",
+        "if not is_within_gap(gap_ppb, *joint, window.microgrids * rounding):",
         with_weak_duals,
         GAP_PPB,
     ),
@@ -175,7 +175,7 @@ CHECKS: list[tuple[ClearingVerdict, str, Callable[[], Certificate], int]] = [
     ),
     (
         ClearingVerdict.ALONE_GAP_TOO_WIDE,
-        "if not all(_within(gap_ppb, *part, rounding) for part in parts):",
+        "if not all(is_within_gap(gap_ppb, *part, rounding) for part in parts):",
         lambda: with_weak_duals(alone=True),
         GAP_PPB,
     ),

@@ -19,7 +19,7 @@ _CATEGORIES = (
     (Message("Pending changes applied"), "BARRIER"),
     (
         Message("Market phases"),
-        "PHASE CLEARING BLOCK_PROPOSAL SLOT_QUOTES CURTAILMENT LINE_FAULT",
+        "PHASE CLEARING STORAGE_CLEARING BLOCK_PROPOSAL SLOT_QUOTES CURTAILMENT LINE_FAULT",
     ),
     (
         Message("Orders"),

@@ -24,14 +24,18 @@ from gridpact.core.units import PERMILLE, UWH_PER_WH
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.kernel.key_parts import parse_start_s
 from gridpact.ledger.rules.keys import slot_key
-from gridpact.ledger.rules.transactions import Kind, ProposeClearing
+from gridpact.ledger.rules.transactions import ProposeClearing
 from gridpact.markets.microgrid.agents.bids import (
     compute_content_change_uwh,
     limit_battery_wh,
     predict_left_uwh,
 )
 from gridpact.markets.microgrid.agents.solver_duty import read_bids
-from gridpact.markets.microgrid.bargaining import rank_clearing, summarize_clearing
+from gridpact.markets.microgrid.bargaining import (
+    CERTIFICATE_TYPES,
+    rank_clearing,
+    summarize_clearing,
+)
 from gridpact.markets.microgrid.settings import NO_STORAGE
 from gridpact.node.storage.rows import StoredTransaction
 from gridpact.operations.agents.battery import BatteryReport
@@ -192,16 +196,12 @@ def _read_expected_changes(
 
 def find_clearing(view: StoreView, start_s: int) -> RecordedClearing | None:
     """Return the winning clearing of a slot; None if its payload is not stored."""
-    proposals = [
-        RecordedClearing(
-            body,
-            open_payload(Certificate, row.sealed),
-            decode(Envelope, row.envelope).sender,
-            row.height,
-        )
-        for body, row in _list_recent_proposals(view, start_s)
-        if body.slot_start_s == start_s and row.sealed is not None
-    ]
+    proposals = []
+    for body, row in _list_recent_proposals(view, start_s):
+        if body.slot_start_s == start_s and row.sealed is not None:
+            envelope = decode(Envelope, row.envelope)
+            certificate = open_payload(CERTIFICATE_TYPES[envelope.kind], row.sealed)
+            proposals.append(RecordedClearing(body, certificate, envelope.sender, row.height))
     return min(
         proposals,
         key=lambda item: rank_clearing(summarize_clearing(item.body, item.certificate, [])),
@@ -217,7 +217,7 @@ def _list_recent_proposals(
     for depth in _SEARCH_DEPTHS:
         proposals = [
             (decode(ProposeClearing, decode(Envelope, row.envelope).public), row)
-            for row in view.store.accepted_of_kinds([Kind.CLEARING], height - depth)
+            for row in view.store.accepted_of_kinds(list(CERTIFICATE_TYPES), height - depth)
         ]
         # All proposals for a slot come after those for the slot before it.
         if depth >= height or any(body.slot_start_s < start_s for body, _ in proposals):

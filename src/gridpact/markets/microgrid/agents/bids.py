@@ -8,13 +8,13 @@ from gridpact.core.model import MicrogridBid
 from gridpact.core.model.microgrids import GreenStep, SteppedBid
 from gridpact.core.units import PERMILLE, UWH_PER_WH
 from gridpact.ledger.rules.transactions import BidPayload, Kind, PlaceBid, SteppedBidPayload
-from gridpact.markets.microgrid.demand_steps import with_steps
+from gridpact.markets.microgrid.demand_steps import advance_bid, with_steps
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.codec import Wire
-    from gridpact.core.model import Storage
+    from gridpact.core.model import Agreement, Storage
     from gridpact.markets.microgrid.settings import Site, SiteStep
 
 RELIABLE_PERMILLE = 500
@@ -46,13 +46,20 @@ def build_bid(
 
 
 def reserve_for_next_day(
-    bid: MicrogridBid, next_load_wh: Sequence[int], next_renewable_wh: Sequence[int]
+    bid: MicrogridBid,
+    next_load_wh: Sequence[int],
+    next_renewable_wh: Sequence[int],
+    spent_uwh: int = 0,
 ) -> MicrogridBid:
     """Raise a bid's storage target to the energy with which the next day needs no import.
 
     Ours: a window ends at midnight, so its plan would sell this energy, and the owner would buy it
     back at the retail price. The reserve is at most what following the meter would leave. A higher
     one would incur the penalty, and in dark weeks the battery would never discharge.
+
+    Args:
+        spent_uwh: the sum of `compute_spent_uwh` over the day's earlier slots. Without it, each
+            sale would lower the reserve, and the owner would not be paid for that energy.
     """
     storage = bid.storage
     needed_uwh = 0
@@ -60,10 +67,22 @@ def reserve_for_next_day(
         net_wh = renewable_wh * RELIABLE_PERMILLE // PERMILLE - load_wh
         needed_uwh = max(0, needed_uwh - _absorb_uwh(storage, net_wh))
     # A plan moves whole Wh, so it may be unable to fill the last one.
-    reserve_uwh = min(predict_left_uwh(bid) - UWH_PER_WH, storage.content_min_uwh + needed_uwh)
+    left_uwh = min(predict_left_uwh(bid) + spent_uwh, storage.content_max_uwh) - UWH_PER_WH
+    reserve_uwh = min(left_uwh, storage.content_min_uwh + needed_uwh)
     if reserve_uwh <= max(storage.content_end_uwh, storage.content_min_uwh):
         return bid
     return replace(bid, storage=replace(storage, content_end_uwh=reserve_uwh))
+
+
+def compute_spent_uwh(bid: MicrogridBid, agreed: Agreement) -> int:
+    """Return by how much a slot's agreement lowers `predict_left_uwh`; negative if it raises it."""
+    storage = bid.storage
+    surplus_wh = bid.renewable_wh[0] + agreed.turbine_wh - bid.load_wh[0]
+    unsold_wh = surplus_wh - sum(flow.energy_wh for flow in agreed.sales)
+    # A plan feeds in all energy above its target, but the battery keeps what is not sold.
+    battery_wh = max(agreed.charge_wh - agreed.discharge_wh, limit_battery_wh(storage, unsold_wh))
+    later = advance_bid(bid, storage.content_start_uwh + _absorb_uwh(storage, battery_wh))
+    return predict_left_uwh(bid) - predict_left_uwh(later)
 
 
 def predict_left_uwh(bid: MicrogridBid) -> int:

@@ -16,6 +16,7 @@ from gridpact.ledger.rules.transactions import PlaceBid
 from gridpact.markets.microgrid.agents.bids import (
     build_bid_transaction,
     compute_content_change_uwh,
+    compute_spent_uwh,
     reserve_for_next_day,
 )
 from gridpact.markets.microgrid.agents.instructions import MicrogridInstructions
@@ -26,7 +27,7 @@ from gridpact.markets.microgrid.agents.limited_bids import (
 from gridpact.markets.microgrid.agents.measured_content import project_content_uwh
 from gridpact.markets.microgrid.agents.own_costs import apply_own_prices
 from gridpact.markets.microgrid.bargaining import tariffs_of_window
-from gridpact.markets.microgrid.rules import BargainRules
+from gridpact.markets.microgrid.rules import LONGEST_DAY_S, BargainRules
 from gridpact.markets.microgrid.settings import NO_STORAGE
 from gridpact.operations.agents.contract import AgentContext, MarketAgent, count_slots
 from gridpact.operations.agents.dispatch import Action, Dispatch
@@ -77,7 +78,21 @@ def _build_member_bid(context: _Context, start_s: int) -> MicrogridBid:
     if storage == NO_STORAGE:
         return bid
     next_day = range(starts.stop, starts.stop + SECONDS_PER_DAY, length_s)
-    return reserve_for_next_day(bid, *_forecast_wh(context, next_day))
+    spent_uwh = _sum_spent_uwh(context, start_s, periods)
+    return reserve_for_next_day(bid, *_forecast_wh(context, next_day), spent_uwh)
+
+
+def _sum_spent_uwh(context: _Context, start_s: int, periods: int) -> int:
+    """Return the sum of `compute_spent_uwh` over the earlier slots of the same window."""
+    view, market, member = context.view, context.market.market, context.member
+    spent_uwh = 0
+    for age in range(1, LONGEST_DAY_S // context.market.slot_length_s - periods + 1):
+        at_s = start_s - age * context.market.slot_length_s
+        stored = view.get(position_key("bids", member, market, at_s), SlotBid)
+        agreed = view.get(position_key("agreements", member, market, at_s), Agreement)
+        if stored and agreed and len(stored.bid.load_wh) == periods + age:
+            spent_uwh += compute_spent_uwh(stored.bid, agreed)
+    return spent_uwh
 
 
 def _price_bid(context: _Context, start_s: int, bid: MicrogridBid) -> MicrogridBid:

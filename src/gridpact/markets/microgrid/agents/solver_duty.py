@@ -11,11 +11,13 @@ from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import DayPlan
-from gridpact.ledger.rules.transactions import Kind, ProposeClearing
-from gridpact.markets.microgrid.bargaining import clearing_key, read_clearing_terms
+from gridpact.ledger.rules.transactions import ProposeClearing
+from gridpact.markets.microgrid.bargaining import CLEARING_KINDS, clearing_key, read_clearing_terms
+from gridpact.markets.microgrid.carry import counts_stored_energy
 from gridpact.markets.microgrid.demand_steps import with_steps
 from gridpact.markets.microgrid.rules import BargainRules
 from gridpact.operations.duty import Context, Job, OverdueWork, Request, Step, Wake
+from gridpact.operations.goods import read_rules_version
 from gridpact.operations.leaders import compute_turn_s, distrusts_results
 from gridpact.operations.view import LedgerView
 
@@ -93,19 +95,24 @@ def _plan_job(context: Context, start_s: int, due_s: int | None, excluded: int =
         return None
     rules = cast("BargainRules", market.rules)
     terms = read_clearing_terms(view, view.genesis, market, start_s)
+    has_later_plans = counts_stored_energy(view, read_rules_version(view), market, start_s)
     what = f"solve the slot of {_format_start(context, start_s)}"
     if excluded:
         what += f" with fewer exclusions than {excluded}"
 
     def solve() -> Iterator[Request]:
         # Imported here, so that listing the overdue work does not load the solver.
-        from gridpact.markets.microgrid.solver.clearing import solve_clearing
+        from gridpact.markets.microgrid.solver.clearing import (
+            solve_clearing,
+            solve_storage_clearing,
+        )
 
-        solved, left_out = solve_clearing(rules, terms, bids)
+        clear = solve_storage_clearing if has_later_plans else solve_clearing
+        solved, left_out = clear(rules, terms, bids)
         on_solved(solved)
         if not excluded or len(left_out) < excluded:
             body = ProposeClearing(market.market, start_s, left_out)
-            yield Request(Kind.CLEARING, body, solved.certificate, what)
+            yield Request(CLEARING_KINDS[type(solved.certificate)], body, solved.certificate, what)
 
     return Job(what, solve, due_s)
 

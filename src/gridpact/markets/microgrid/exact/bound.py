@@ -14,6 +14,7 @@ import numpy as np
 
 from gridpact.core.model.microgrids import Column, Row
 from gridpact.core.units import UWH_PER_WH
+from gridpact.markets.microgrid.exact.dispatch import build_dispatch_problem
 from gridpact.markets.microgrid.exact.plan import exact_sums
 from gridpact.markets.microgrid.exact.window import DUAL_MAX, DUAL_TERM_MAX, Window
 
@@ -69,6 +70,35 @@ def lower_bounds_pico(window: Window, duals: IntArray, balance: IntArray) -> lis
     for energy, pico in zip(window.step_wh, window.step_pico, strict=True):
         terms[Column.GREEN_DEMANDED] += energy * _step_minimum(window.shortage_pico, pico, used)
     np.multiply(window.load_wh, power, out=terms[13])
+    return _sum_with_start(window, terms, stored)
+
+
+def storage_bounds_pico(window: Window, stored: IntArray) -> list[int]:
+    """Return a bound on each microgrid's cost without trade, from the duals of STORED alone.
+
+    With a value for stored energy, each period has its best dispatch in closed form: the storage
+    discharges while green energy saves more than that value, and charges while it saves less than
+    the value after losses.
+
+    Args:
+        stored: the duals, shape (M, T), from minus `dual_limit` to 0.
+    """
+    problem, value = build_dispatch_problem(window), -stored
+    after_losses = -(window.efficiency_ppm * stored // UWH_PER_WH)  # Rounding up keeps the bound.
+    renewable, power = window.renewable_wh, window.upper[Column.CHARGE]
+    green = renewable.clip(problem.compute_demand(value), problem.compute_demand(after_losses))
+    drawn = (green - renewable).clip(-power, power)
+    terms = [
+        problem.cost(renewable + drawn),
+        drawn * np.where(drawn > 0, value, after_losses),
+        _content_minimum(window, stored),
+        np.minimum(window.end_pico + stored, 0) * window.upper[Column.MISSING],
+    ]
+    return _sum_with_start(window, np.array(terms), stored)
+
+
+def _sum_with_start(window: Window, terms: IntArray, stored: IntArray) -> list[int]:
+    """Sum a bound's terms by microgrid, and add the term of the initial storage content."""
     start = _per_wh(stored[:, :1], window.content_start_uwh[:, np.newaxis])
     started = exact_sums(start[np.newaxis])
     return [part + first for part, first in zip(exact_sums(terms), started, strict=True)]

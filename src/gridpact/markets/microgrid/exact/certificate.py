@@ -124,7 +124,7 @@ def verify(
         return ClearingVerdict.COST_WRONG
     rounding = rounding_pico(window)
     joint = (sum(account.costs), sum(account.bounds), sum(account.turnovers))
-    if not _within(gap_ppb, *joint, window.microgrids * rounding):
+    if not is_within_gap(gap_ppb, *joint, window.microgrids * rounding):
         return ClearingVerdict.GAP_TOO_WIDE
     separate = without_trade(window)
     if violation := check_feasibility(separate, alone.plan):
@@ -133,7 +133,7 @@ def verify(
     if certificate.alone_cost_nano != _nano(alone_account.costs):
         return ClearingVerdict.ALONE_COST_WRONG
     parts = zip(alone_account.costs, alone_account.bounds, alone_account.turnovers, strict=True)
-    if not all(_within(gap_ppb, *part, rounding) for part in parts):
+    if not all(is_within_gap(gap_ppb, *part, rounding) for part in parts):
         return ClearingVerdict.ALONE_GAP_TOO_WIDE
     trades = bool(together.plan[Column.SELL].any())
     return _bargain_fault(account, alone_account, weights, certificate, trades=trades)
@@ -187,7 +187,8 @@ def rounding_pico(window: Window) -> int:
     return window.periods * (max_price + 2 * window.fee_pico) + window.end_pico
 
 
-def _within(gap_ppb: int, cost: int, bound: int, turnover: int, rounding: int) -> bool:
+def is_within_gap(gap_ppb: int, cost: int, bound: int, turnover: int, rounding: int) -> bool:
+    """Return whether a lower bound proves a cost, up to the market's gap or to rounding."""
     return (cost - bound) * PPB <= max(gap_ppb * turnover, PPB * rounding)
 
 

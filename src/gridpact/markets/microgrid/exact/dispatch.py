@@ -90,6 +90,10 @@ class DispatchProblem:
         total: IntArray = turbine + short + self.retail * use.buy - self.feed_in * use.export
         return total
 
+    def compute_demand(self, price: IntArray) -> IntArray:
+        """Return the green Wh that save or earn at least `price`, which must not be negative."""
+        return self._worth(price) + np.where(self.feed_in >= price, self.export_max, 0)
+
     def _loss(self, short: IntArray) -> IntArray:
         """Return the shortage cost in pico of unmet demand, shedding the lowest steps first."""
         loss = self.shortage * short

@@ -10,7 +10,12 @@ import numpy as np
 from gridpact.core.model import MicrogridBid, MicrogridTerms
 from gridpact.core.units import PERMILLE
 from gridpact.markets.microgrid.agents.battery_plan import plan_battery_mode
-from gridpact.markets.microgrid.agents.bids import build_bid, limit_battery_wh, reserve_for_next_day
+from gridpact.markets.microgrid.agents.bids import (
+    build_bid,
+    compute_spent_uwh,
+    limit_battery_wh,
+    reserve_for_next_day,
+)
 from gridpact.markets.microgrid.agents.own_costs import apply_own_prices
 from gridpact.markets.microgrid.io.default_prices import BargainPrices, resolve_prices
 from gridpact.markets.microgrid.network_fee import halve_fee
@@ -149,6 +154,7 @@ class Day:
         self.sites = MicrogridSites(expected, error, data.scenario.seed, day=number)
         if content_uwh is not None:
             self.sites.content_uwh = list(content_uwh)
+        self._spent_uwh = dict.fromkeys(data.battery_rows, 0)
 
     def bids(self, index: int) -> list[MicrogridBid]:
         """Return the bids for the rest of the day; only the first slot will be executed."""
@@ -160,13 +166,15 @@ class Day:
             msgspec.structs.replace(bid, turbine=turbine, storage=storage)
             for bid, (turbine, storage) in zip(bids, plants, strict=True)
         ]
-        for row in self._data.battery_rows:
+        for row, spent_uwh in self._spent_uwh.items():
             today = self.sites.truth[row]  # Its forecast stands in for that of the next day.
-            bids[row] = reserve_for_next_day(bids[row], today.load_wh, today.renewable_wh)
+            bids[row] = reserve_for_next_day(
+                bids[row], today.load_wh, today.renewable_wh, spent_uwh
+            )
         return bids
 
     def operate_batteries(self, index: int, agreements: Sequence[Agreement]) -> list[Agreement]:
-        """Return the agreements with the energies that homes' batteries run in their modes."""
+        """Run homes' batteries in their modes, and return the agreements with that energy."""
         operated = list(agreements)
         bids = self.bids(index) if self._data.battery_rows else []
         window = self._data.prices[index : self.end]
@@ -175,6 +183,7 @@ class Day:
             agreed = agreements[row]
             wanted_wh = gross[row].generated_wh + agreed.turbine_wh - gross[row].consumed_wh
             if agreed is not NO_AGREEMENT:
+                self._spent_uwh[row] += compute_spent_uwh(bids[row], agreed)
                 plan = plan_battery_mode(bids[row], agreed, window)
                 wanted_wh = compute_setpoints_wh(*map(np.array, (*plan, wanted_wh))).item()
             battery_wh = limit_battery_wh(bids[row].storage, wanted_wh)

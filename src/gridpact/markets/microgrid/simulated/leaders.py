@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, NamedTuple, cast
 from gridpact.core.codec import decode
 from gridpact.core.model import Certificate, Clearing, Party, Phase, Slot, Verdict
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
-from gridpact.ledger.rules.transactions import Kind, ProposeClearing
+from gridpact.ledger.rules.transactions import ProposeClearing
 from gridpact.markets.microgrid.agents.solver_duty import read_bids
 from gridpact.markets.microgrid.bargaining import (
+    CERTIFICATE_TYPES,
     clearing_key,
     rank_clearing,
     read_clearing_terms,
@@ -113,10 +114,10 @@ def _list_clearings(view: StoreView, start_s: int, first_height: int) -> Iterato
     for height in range(first_height, view.store.height() + 1):
         for row in view.store.transactions(height):
             envelope = decode(Envelope, row.envelope)
-            if envelope.kind == Kind.CLEARING and row.sealed is not None:
+            if envelope.kind in CERTIFICATE_TYPES and row.sealed is not None:
                 body = decode(ProposeClearing, envelope.public)
                 if body.slot_start_s == start_s:
-                    certificate = open_payload(Certificate, row.sealed)
+                    certificate = open_payload(CERTIFICATE_TYPES[envelope.kind], row.sealed)
                     yield _Submission(envelope.sender, Verdict(row.verdict), body, certificate)
 
 

@@ -12,6 +12,15 @@ if TYPE_CHECKING:
     from gridpact.markets.microgrid.rules import BargainRules
 
 
+def solve_storage_clearing(
+    rules: BargainRules, terms: MicrogridTerms, bids: Mapping[str, MicrogridBid]
+) -> tuple[proposal.Proposal, list[str]]:
+    """As `solve_clearing`, for a bargain that counts stored energy; nobody is left out."""
+    offered = list(bids.values())
+    solved = proposal.propose(terms, offered, weights_of(rules, bids))
+    return proposal.add_later_plans(terms, offered, solved), []
+
+
 def solve_clearing(
     rules: BargainRules, terms: MicrogridTerms, bids: Mapping[str, MicrogridBid]
 ) -> tuple[proposal.Proposal, list[str]]:

@@ -1,7 +1,7 @@
 """Convert a solver's floats to a certificate that every replica accepts."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, cast
 
 import numpy as np
@@ -21,6 +21,7 @@ from gridpact.markets.microgrid.exact import (
     without_trade,
 )
 from gridpact.markets.microgrid.exact.certificate import solutions_of
+from gridpact.markets.microgrid.exact.stored_energy import LaterPlans
 from gridpact.markets.microgrid.solver.model import PICO_PER_WH, programme_in
 from gridpact.markets.microgrid.solver.solution import Solution as Solved
 from gridpact.markets.microgrid.solver.solve import solve_alone, solve_together
@@ -61,6 +62,21 @@ def propose(
     together = _to_integer_solution(window, solve_together(programme))
     alone = _to_integer_solution(without_trade(window), solve_alone(programme))
     return read_proposal(window, certificate_of(window, together, alone, weights))
+
+
+def add_later_plans(
+    terms: MicrogridTerms, bids: Sequence[MicrogridBid], solved: Proposal
+) -> Proposal:
+    """Return a proposal whose certificate also proves the value of stored energy.
+
+    Raises:
+        SolveError, RepairError: as `propose`.
+    """
+    later = LaterPlans(terms, bids, solved.certificate)
+    if later.window is None:
+        return solved
+    solution = _to_integer_solution(later.window, solve_alone(programme_in(later.window)))
+    return replace(solved, certificate=later.certify(solution))
 
 
 def read_proposal(window: Window, certificate: Certificate) -> Proposal:

@@ -9,18 +9,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-import msgspec
 import numpy as np
 
 from gridpact.core.model.microgrids import Column, MicrogridBid, MicrogridTerms
 from gridpact.core.quantize import round_half_even
 from gridpact.core.units import UWH_PER_KWH
-from gridpact.markets.microgrid.demand_steps import (
-    later_steps,
-    lower_steps,
-    with_steps,
-    without_steps,
-)
+from gridpact.markets.microgrid.demand_steps import advance_bid
 from gridpact.markets.microgrid.solver.bargain import MicrogridClearing, clear_microgrids
 
 if TYPE_CHECKING:
@@ -70,7 +64,7 @@ def roll(
         contents_uwh = round_half_even(
             contents, name="content", low=0, high=FLOAT_EXACT_MAX
         ).tolist()
-        now = [_later(bid, content) for bid, content in zip(now, contents_uwh, strict=True)]
+        now = [advance_bid(bid, content) for bid, content in zip(now, contents_uwh, strict=True)]
         cleared.append(clearing)
     costs = np.array([result.together.costs[:, 0] for result in cleared]).T
     alone = np.array([result.disagreement_costs for result in cleared]).T
@@ -84,17 +78,3 @@ def roll(
         surpluses=np.array([result.period_surpluses[0] for result in cleared]),
         net_sales_kwh=np.array([result.together.net_sales_kwh[:, 0] for result in cleared]).T,
     )
-
-
-def _later(bid: MicrogridBid, content_uwh: int) -> MicrogridBid:
-    """Return the bid without its first period, starting from the clamped storage content."""
-    store = bid.storage
-    content = min(max(content_uwh, store.content_min_uwh), store.content_max_uwh)
-    later = msgspec.structs.replace(
-        without_steps(bid),
-        load_wh=bid.load_wh[1:],
-        green_demand_wh=bid.green_demand_wh[1:],
-        renewable_wh=bid.renewable_wh[1:],
-        storage=msgspec.structs.replace(store, content_start_uwh=content),
-    )
-    return with_steps(later, later_steps(lower_steps(bid), 1))

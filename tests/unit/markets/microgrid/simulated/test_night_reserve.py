@@ -5,8 +5,9 @@ from msgspec.structs import replace
 from tests.support.hourly_street import describe_street
 
 import gridpact
-from gridpact.core.model import MicrogridBid, Storage
-from gridpact.markets.microgrid.agents.bids import reserve_for_next_day
+from gridpact.core.model import Agreement, Flow, MicrogridBid, Storage
+from gridpact.markets.microgrid.agents.bids import compute_spent_uwh, reserve_for_next_day
+from gridpact.markets.microgrid.demand_steps import advance_bid
 from gridpact.markets.microgrid.settings import NO_TURBINE
 
 UWH = 10**6
@@ -66,3 +67,23 @@ def test_the_reserve_is_needed_and_within_reach(start_wh, target_wh, expected_wh
     assert (
         reserve_for_next_day(bid, NEXT_LOAD_WH, [0, 0]).storage.content_end_uwh == expected_wh * UWH
     )
+
+
+@pytest.mark.parametrize(
+    ("battery_wh", "sold_wh", "level_wh", "expected_wh"),
+    [
+        (-1000, 1000, 2000, 1999),
+        (1000, 0, 4000, 1999),
+        (-1000, 0, 3000, 1999),
+        (0, 0, 2500, 1499),
+    ],
+    ids=["a sale", "a purchase", "an export that is not run", "a wrong forecast"],
+)
+def test_only_a_wrong_forecast_moves_the_reserve(battery_wh, sold_wh, level_wh, expected_wh):
+    storage = replace(STORAGE, content_start_uwh=3000 * UWH)
+    bid = MicrogridBid([0, 1000], [0, 0], [0, 0], 0, NO_TURBINE, storage)
+    sales = [Flow("neighbour", sold_wh, 0)] if sold_wh else []
+    agreed = Agreement(0, 0, max(battery_wh, 0), max(-battery_wh, 0), 0, sales, [], 0)
+    later = advance_bid(bid, level_wh * UWH)
+    reserved = reserve_for_next_day(later, NEXT_LOAD_WH, [0, 0], compute_spent_uwh(bid, agreed))
+    assert reserved.storage.content_end_uwh == expected_wh * UWH
