@@ -140,6 +140,8 @@ class ExternalGrid:
     in_service: bool
     name: str = field(default="", compare=False)
     """Name in the source file; may be empty or duplicated."""
+    is_generator: bool = field(default=False, compare=False)
+    """Whether the slack is a plant within the network; a power flow treats both alike."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,6 +6,7 @@ The file is a JSON object with one nested JSON string per data frame, written by
 """
 
 import json
+import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -21,6 +22,9 @@ OLDEST_MAJOR = 2
 """Oldest supported major version; version 1 had different columns, in kW."""
 DEFAULT_HZ = 50.0
 REMEDY = "save it again with pandapower.to_json(net, file) of pandapower 2 or 3"
+_OTHER_RESULTS = re.compile(r"res_\w+_(sc|3ph|est)")
+"""Results of short circuits, unbalanced flows and state estimation. They are never needed, and
+have other layouts: `calc_sc` leaves tables without columns, or with an index of two levels."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +57,7 @@ def convert_net(net: Mapping[str, Any], reference: str) -> PandapowerNet:
     frames = {
         name: rows_of_frame(table.to_json(orient="split", double_precision=15, default_handler=str))
         for name, table in net.items()
-        if hasattr(table, "columns") and len(table)
+        if hasattr(table, "columns") and len(table) and not _OTHER_RESULTS.fullmatch(name)
     }
     return PandapowerNet(reference, frames, net)
 
@@ -77,7 +81,8 @@ def read_net(text: str, reference: str) -> PandapowerNet:
     frames: Frames = {}
     problems = []
     for name, value in net.items():
-        if not isinstance(value, dict) or value.get("_class") != "DataFrame":
+        is_table = isinstance(value, dict) and value.get("_class") == "DataFrame"
+        if not is_table or _OTHER_RESULTS.fullmatch(name):
             continue
         try:
             frames[name] = rows_of_frame(value.get("_object"), str(value.get("orient", "split")))

@@ -7,6 +7,7 @@ Source: pandapower's documentation of its elements and its branch model, release
 """
 
 import math
+from dataclasses import replace
 from typing import Any
 
 from gridpact.core.errors import shown
@@ -95,7 +96,10 @@ def network_of_frames(frames: Frames, frequency_hz: float, reference: str) -> Ne
                 for row in tables.get("ext_grid", [])
             ),
             *(
-                external_grid_of(row, _read_id(row, "gen"), _read_id(row, "bus", "bus"))
+                replace(
+                    external_grid_of(row, _read_id(row, "gen"), _read_id(row, "bus", "bus")),
+                    is_generator=True,
+                )
                 for row in slack
             ),
         ),

@@ -130,23 +130,26 @@ def read_injections(data: Any, buses: Sequence[Bus]) -> Injections:
 def index_buses(buses: Sequence[Bus]) -> dict[str, list[int]]:
     """Return the indices of the buses by id, by name and by the number in an id such as `bus-7`.
 
-    An id wins over another bus's name.
+    An id wins over another bus's name. A text that is the name of one bus and the number of another
+    has both: pandapower's IEEE cases name their buses from 1, but number them from 0.
     """
-    named = defaultdict(list)
+    known = defaultdict(list)
     for index, bus in enumerate(buses):
-        if bus.name:
-            named[_normalise(bus.name)].append(index)
-    known = {**named, **{bus.bus_id: [index] for index, bus in enumerate(buses)}}
-    numbered = {
-        number[1] + decimals: [index]
-        for index, bus in enumerate(buses)
-        if (number := re.fullmatch(r"bus-(\d+)", bus.bus_id))
-        for decimals in ("", ".0")  # pandas writes 7.0 in a column that has an empty cell.
-    }
-    # pandapower's IEEE cases name their buses from 1, but number them from 0. A table that is read
-    # partly by names and partly by numbers would put loads at the wrong buses.
-    is_ambiguous = any(known.get(key, indices) != indices for key, indices in numbered.items())
-    return known if is_ambiguous else known | numbered
+        keys = [_normalise(bus.name)] if bus.name else []
+        if number := re.fullmatch(r"bus-(\d+)", bus.bus_id):
+            keys += [number[1], f"{number[1]}.0"]  # pandas writes 7.0 in a column with a gap.
+        for key in dict.fromkeys(keys):
+            known[key].append(index)
+    return {**known, **{bus.bus_id: [index] for index, bus in enumerate(buses)}}
+
+
+def explain_ambiguous_bus(text: str, buses: Sequence[Bus]) -> str:
+    """Return the message for a text that is the name or number of several buses."""
+    ids = ", ".join(
+        f"{bus.bus_id} (named {shown(bus.name)})" if bus.name else bus.bus_id
+        for bus in buses[:BUSES_SHOWN]
+    )
+    return f"several buses have the name or number {shown(text)}; give one of the ids {ids}"
 
 
 def describe_slots(starts_s: IntArray) -> str:
@@ -192,8 +195,7 @@ def _find_buses(table: Columns, buses: Sequence[Bus]) -> IntArray:
             hint = closest(name, known) or "; give its id or its name"
             faults[row] = f"bus {shown(name)} is not in the network{hint}"
         elif len(matches) > 1:
-            ids = ", ".join(buses[index].bus_id for index in matches[:BUSES_SHOWN])
-            faults[row] = f"several buses are named {shown(name)}; give one of the ids {ids}"
+            faults[row] = explain_ambiguous_bus(name, [buses[index] for index in matches])
     _report_faults(table, "bus", faults)
     bus: IntArray = np.array(indices)[codes]
     return bus

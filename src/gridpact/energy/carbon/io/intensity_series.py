@@ -47,6 +47,8 @@ _READING_UNIT = re.compile(r"(?<![a-z/])(?<!per )[km]?wh?\b")
 _PREFERRED = ("incoming", "direct", "direkt", "actual")
 """Words that select one of several columns. Tracing counts direct emissions, not the life cycle."""
 _LIFE_CYCLE = re.compile(r"life.?cycle|\blca\b|lebenszyklus")
+_MARGINAL = re.compile(r"marginal|grenzemission|(?<![a-z])(?:moer|[ls]rmer)(?![a-z])")
+"""Marks of marginal rates; MOER is WattTime's name, and LRMER and SRMER are those of Cambium."""
 _MAPS_TIME, _MAPS_VALUE, _MAPS_KIND = "datetime", "carbonIntensity", "emissionFactorType"
 """Keys in the JSON of Electricity Maps, whose values are in g/kWh without saying so."""
 _MAPS_METHOD, _MAPS_SANDBOX = "estimationMethod", "SANDBOX_MODE_DATA"
@@ -150,7 +152,7 @@ def read_intensity_series(data: Any, *, checks_unit: bool = True) -> IntensitySe
 
     Raises:
         InputError: a file is unreadable, does not state its unit or time zone, or has no real
-            values of direct emissions.
+            values of average direct emissions.
     """
     if not isinstance(data, str | PathLike):
         return _build_series(_convert_frame(data), checks_unit=checks_unit)
@@ -196,7 +198,7 @@ def _build_series(columns: Columns, *, checks_unit: bool) -> IntensitySeries:
         )
         raise InputError([Problem(columns.file, message)])
     name, mg_per_unit = _choose_column(columns)
-    _require_direct(columns, name)
+    _require_direct_average(columns, name)
     starts_s, ends_s = read_starts(columns, name)
     values = _read_values(columns, name, mg_per_unit, starts_s)
     if not values:
@@ -254,12 +256,20 @@ def _has_intensities(path: Path) -> bool:
     return True
 
 
-def _require_direct(columns: Columns, name: str) -> None:
+def _require_direct_average(columns: Columns, name: str) -> None:
     kinds = [_label(name, columns.units), *set(columns.cells.get(_MAPS_KIND, ()))]
     if any(map(_LIFE_CYCLE.search, kinds)):
         text = Message(
             "has life-cycle intensities, while gridpact's factors for local plants count only "
             "direct emissions; to compare like with like, download the direct intensities"
+        )
+        raise InputError([Problem(columns.file, text)])
+    # A table may name its signal in a column of its own, with the same text in every row.
+    kinds += [cells[0].lower() for cells in columns.cells.values() if cells]
+    if any(map(_MARGINAL.search, kinds)):
+        text = Message(
+            "has marginal emissions, which say what one more kWh would cause, while tracing "
+            "divides the actual emissions among all consumers; download the average intensities"
         )
         raise InputError([Problem(columns.file, text)])
 

@@ -4,6 +4,7 @@ The flow through closed switches is undetermined, so a busbar is one node for tr
 the power flow. The node has the id of the busbar's first bus.
 """
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -124,7 +125,15 @@ def solve_nominal(network: Network, policy: MeterPolicy = MeterPolicy.GROSS) -> 
     p_w, q_var, following = nominal_load(network)
     flow = model.flow(p_w, q_var, following)
     require_converged(model, flow, following)
-    return attach_units(flow_to_trace(network, flow), _list_units(network, flow), policy)
+    units = _list_units(network, flow)
+    # A slack generator is among the units, so it must not be an import as well.
+    grids = tuple(grid for grid in network.external_grids if not grid.is_generator)
+    flow = replace(
+        flow,
+        external_grid_ids=tuple(grid.external_grid_id for grid in grids),
+        p_external_mw=flow.p_external_mw[:, [not g.is_generator for g in network.external_grids]],
+    )
+    return attach_units(flow_to_trace(replace(network, external_grids=grids), flow), units, policy)
 
 
 def node_indices(flow: PowerFlow) -> IntArray:
@@ -138,7 +147,12 @@ def _list_units(network: Network, flow: PowerFlow) -> list[Unit]:
     from gridpact.energy.grid.loads import factor_at
 
     bus_index = {bus.bus_id: i for i, bus in enumerate(network.buses)}
-    units = []
+    powers_mw = np.nan_to_num(flow.p_external_mw[0]).tolist()
+    units = [
+        Unit(grid.external_grid_id, bus_index[grid.bus], p_mw)
+        for grid, p_mw in zip(network.external_grids, powers_mw, strict=True)
+        if grid.is_generator
+    ]
     for load in network.loads:
         bus = bus_index[load.bus]
         factor = factor_at(load.p_shares, flow.vm_pu[:, bus]).item() if flow.supplied[bus] else 0.0

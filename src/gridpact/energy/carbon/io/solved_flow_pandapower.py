@@ -218,7 +218,7 @@ class _ResultReader:
                 if not (in_service and self.buses[bus].in_service) and injected_mw:
                     self._note_change(row, "is out of service, but has a result")
                 fed_in_mw, drawn_mw = max(0.0, injected_mw), max(0.0, -injected_mw)
-                if table == "ext_grid" or (in_service and row.flag("slack", default=False)):
+                if table == "ext_grid":
                     imports.append(_Terminal(name, bus, SourceKind.IMPORT, fed_in_mw))
                     exports.append(_Terminal(f"export:{name}", bus, LoadKind.EXPORT, drawn_mw))
                 elif table == "shunt" and drawn_mw:

@@ -29,6 +29,7 @@ from gridpact.energy.carbon.io.injections import (
     InjectedPart,
     Injections,
     describe_slots,
+    explain_ambiguous_bus,
     index_buses,
     read_injections,
 )
@@ -269,8 +270,13 @@ def _find_flow(
         option = options.names.option("injections")
         message = f"no load and no plant is given, so nothing flows; name them in {option}"
         raise InputError([Problem(network.reference, message), *unsupplied(network)])
-    units = ((load.load_id, load.bus) for load in loads)
-    return flow, network, _match_plants(intensities, network.buses, units, flow, left_out)
+    units = {load.load_id: load.bus for load in loads} | _locate_slack_generators(network)
+    return flow, network, _match_plants(intensities, network.buses, units.items(), flow, left_out)
+
+
+def _locate_slack_generators(network: Network) -> dict[str, str]:
+    """Return the bus of each slack generator, by its id."""
+    return {grid.external_grid_id: grid.bus for grid in network.external_grids if grid.is_generator}
 
 
 def _list_exclusions(network: Network, names: ArgumentNames) -> tuple[str, ...]:
@@ -313,8 +319,9 @@ def _load_injection_series(
         batches = _skip_import_gaps(injections, intensities.imports, mean_hours, left_out)
     flows = _solve_batches(GridModel(network), injections, batches, options.policy, left_out)
     first = next(flows)
-    plants = ((f"generation:{bus.bus_id}", bus.bus_id) for bus in network.buses)
-    intensities = _match_plants(intensities, network.buses, plants, first.flow, left_out)
+    plants = {f"generation:{bus.bus_id}": bus.bus_id for bus in network.buses}
+    plants |= _locate_slack_generators(network)
+    intensities = _match_plants(intensities, network.buses, plants.items(), first.flow, left_out)
     parts = fill_intensities(chain([first], flows), (), intensities, mean_hours)
     return FlowSeries(
         first.flow.network,
@@ -351,6 +358,9 @@ def _match_plants(
     """Give a bus's factor to those of its units that have none, and `generation` to storage units.
 
     The same command must work on a day on which a plant stands still, so such a factor is dropped.
+
+    Raises:
+        InputError: a factor's bus could be one of several.
     """
     kinds = dict(zip(flow.network.source_ids, flow.network.source_kind.tolist(), strict=True))
     sources_by_bus = defaultdict(list)
@@ -365,7 +375,10 @@ def _match_plants(
     for name, factor in intensities.factors.items():
         prefix, _, bus = name.partition(":")
         matches = known.get(bus, []) if prefix == "generation" else []
-        if len(matches) != 1:
+        if len(matches) > 1:
+            message = explain_ambiguous_bus(bus, [buses[index] for index in matches])
+            raise InputError([Problem(intensities.names.factor(name), message)])
+        if not matches:
             own[name] = factor
         elif sources := sources_by_bus[buses[matches[0]].bus_id]:
             factors |= dict.fromkeys(sources, factor)
@@ -411,6 +424,7 @@ def _solve_batches(
     def solve(part: InjectedPart) -> PowerFlow:
         return model.flow(W_PER_MW * (part.load_mw - part.generated_mw), W_PER_MW * part.load_mvar)
 
+    generators = list(_locate_slack_generators(model.network))
     failed_s: list[int] = []
     reason, has_solution = "", False
     for batch in batches:
@@ -424,6 +438,9 @@ def _solve_batches(
             flow = solve(part)
         generated_w = W_PER_MW * part.generated_mw
         solved = flow_to_trace(model.network, flow, generated_w, policy, injections.generates)
+        is_plant = np.isin(solved.network.source_ids, generators)
+        kinds = np.where(is_plant, SourceKind.GENERATION, solved.network.source_kind)
+        solved = replace(solved, network=replace(solved.network, source_kind=kinds))
         unknown = np.full(solved.p_source_mw.shape, np.nan)
         has_solution = True
         yield FlowToTrace(solved, unknown, unknown, part.start_s)

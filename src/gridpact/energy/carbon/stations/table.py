@@ -11,7 +11,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.units import W_PER_KW, W_PER_MW
 from gridpact.energy.carbon import FACTORS
-from gridpact.energy.carbon.io.injections import index_buses
+from gridpact.energy.carbon.io.injections import explain_ambiguous_bus, index_buses
 from gridpact.energy.grid.topology import topology_of
 from gridpact.energy.tables import fixed_point
 from gridpact.energy.tables.problems import ProblemLog
@@ -214,8 +214,8 @@ class _RowReader:
             hint = closest(bus, self._buses) or "; give its id or its name"
             self._log.note(line, f"bus {shown(bus)} is not in the network{hint}")
         elif len(matching) > 1:
-            ids = ", ".join(self._network.buses[index].bus_id for index in matching[:5])
-            self._log.note(line, f"several buses are named {shown(bus)}; give one of the ids {ids}")
+            buses = [self._network.buses[index] for index in matching]
+            self._log.note(line, explain_ambiguous_bus(bus, buses))
         elif not self._topology.supplied[matching[0]]:
             message = f"bus {shown(bus)} has no path to an external grid"
             self._log.note(line, f"{message}; close a switch, or remove the row")

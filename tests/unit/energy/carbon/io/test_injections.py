@@ -41,8 +41,9 @@ def file(folder: Path, text: str = TEXT) -> Path:
     [
         (("Werk", "Anger"), "1", 1),
         (("0", "1"), "1", 1),
-        (("1", "2"), "1", 0),
-        (("1", "2"), "0", None),
+        (("1", "2"), "1", None),
+        (("1", "2"), "0", 0),
+        (("1", "2"), "2", 1),
     ],
 )
 def test_pandapowers_numbers_count_unless_names_contradict_them(
@@ -240,7 +241,7 @@ def test_a_file_without_a_solvable_snapshot_is_rejected(tmp_path: Path) -> None:
         ("12:00:00Z,b,", "12:00:00,b,", r"loads\.csv: has times without a UTC offset"),
         ("2024-06-01T14:00:00Z", "2024-06-31T14:00:00Z", r"loads\.csv:5: .* is not a time"),
         (",b2,0.003", ",bx,0.003", r"loads\.csv:3: bus 'bx' is not in the network; did you mean"),
-        (",b2,0.003", ",Werk,0.003", r"loads\.csv:3: several buses are named 'Werk'.* a, far"),
+        (",b2,0.003", ",Werk,0.003", r"loads\.csv:3: several buses .*'Werk'.* a .* far"),
         ("0.006,0", "0,006,1", r"loads\.csv:4: has 5 fields"),
         ("T14:00", "T14:30", r"loads\.csv: start 2024-06-01T14:30:00Z is 5400 s after"),
         (TEXT[31:], "", r"loads\.csv: has no rows"),

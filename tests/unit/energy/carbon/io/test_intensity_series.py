@@ -84,6 +84,24 @@ def test_a_life_cycle_column_is_never_used(tmp_path: Path, mark: str) -> None:
         read_intensity_series(write(tmp_path, header, PLAIN_TIMES, [",450"] * 3))
 
 
+@pytest.mark.parametrize(
+    ("header", "cells"),
+    [
+        ("Marginal carbon intensity (gCO₂eq/kWh)", ",450"),
+        ("MOER (lbs CO2/MWh)", ",990"),
+        ("value (lbs CO2/MWh),signal_type", ",990,co2_moer"),
+    ],
+)
+def test_marginal_emissions_are_rejected(tmp_path: Path, header: str, cells: str) -> None:
+    with pytest.raises(InputError, match="marginal"):
+        read_intensity_series(write(tmp_path, f"Time (UTC),{header}", PLAIN_TIMES, [cells] * 3))
+
+
+def test_a_town_is_no_mark_of_marginal_emissions(tmp_path: Path) -> None:
+    path = write(tmp_path, "Time (UTC),town,intensity (g/kWh)", PLAIN_TIMES, [",Moers,450"] * 3)
+    assert set(read_intensity_series(path).mg_per_kwh) == {450_000}
+
+
 def test_sandbox_values_are_recognised_and_rejected(tmp_path: Path) -> None:
     path = tmp_path / "recent.json"
     for method in ("TIME_SLICER_AVERAGE", "SANDBOX_MODE_DATA"):
