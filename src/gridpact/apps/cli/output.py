@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import structlog
 
-from gridpact.core.errors import GridpactError, InputError, Problem, describe_missing_package
+from gridpact.core.errors import GridpactError, InputError, Problem, describe_missing_package, shown
 from gridpact.core.files import read_bytes
 
 if TYPE_CHECKING:
@@ -71,6 +71,13 @@ def warn_of_cents(file: Path, highest_micro_per_kwh: int) -> None:
 
     if doubt := explain_cents(file.name, highest_micro_per_kwh):
         sys.stderr.write(f"! {doubt}\n")
+
+
+def warn_of_unused_columns(file: Path, names: Sequence[str]) -> None:
+    """Name on stderr the columns of a file that a command does not use, if there are any."""
+    if names:
+        listed = ", ".join(map(shown, names))
+        sys.stderr.write(f"! {file.name}: these columns are not used: {listed}\n")
 
 
 def explain_failure(error: BaseException) -> int:

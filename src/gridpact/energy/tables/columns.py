@@ -78,6 +78,11 @@ class Columns:
         self._faults: defaultdict[str, list[str]] = defaultdict(list)
         """A frame's faults, by key."""
 
+    @property
+    def unused(self) -> list[str]:
+        """The names of the columns that have not been selected."""
+        return [name for name in self.header if name not in self.names.values()]
+
     def select(self, required: Spellings, optional: Spellings | None = None) -> Columns:
         """Find and load columns, ignoring case and spacing, other columns and empty rows.
 
@@ -86,7 +91,7 @@ class Columns:
         """
         spellings = {**required, **(optional or {})}
         problems = [fault for key in spellings for fault in self._find(key, spellings[key])]
-        unknown = [name for name in self.header if name not in self.names.values()]
+        unknown = self.unused
         for key, forms in spellings.items():
             if key in required and key not in self.names:
                 similar = (name for name in unknown if resembles(name, key, forms))

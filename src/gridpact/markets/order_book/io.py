@@ -61,6 +61,7 @@ class OrderTable:
     """Index of each order's slot, by its `rank`."""
     bids: Orders
     offers: Orders
+    unused_columns: list[str]
 
     @property
     def highest_micro_per_kwh(self) -> int:
@@ -129,8 +130,18 @@ def read_orders(
         sides.append(ValidOrders(*columns, book=book[side]))
     slots = slots[pl.Series(firsts)].alias("slot")
     labels = {name: column[pl.Series(queue)] for name, column in labels.items()}
+    bids, offers = sides
     return OrderTable(
-        table.name, slots, slot_numbers, in_time, empty_orders, labels, book[queue], *sides
+        table.name,
+        slots,
+        slot_numbers,
+        in_time,
+        empty_orders,
+        labels,
+        book[queue],
+        bids,
+        offers,
+        table.unused,
     )
 
 

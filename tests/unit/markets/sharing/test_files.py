@@ -14,6 +14,7 @@ from gridpact.markets.sharing.io.allocations import (
     allocate,
     by_hour,
     differences,
+    read_allocation,
     read_metered,
     shares_over_time,
     write_allocations,
@@ -200,7 +201,7 @@ def test_a_split_agrees_with_itself(tmp_path: Path) -> None:
         "2024-06-01 12:00,ada,300,300,0,0",
         "2024-06-01 12:00,sun,0,0,1200,900",
     ]
-    assert list(differences(result, tmp_path / "out.csv", UTC)) == []
+    assert list(differences(result, read_allocation(tmp_path / "out.csv", UTC))) == []
 
 
 def test_names_of_meters_stay_text_in_a_spreadsheet(tmp_path: Path) -> None:
@@ -221,9 +222,9 @@ start,meter,allocated_kwh,surplus_kwh
     result = allocate_file(tmp_path)
     late = Difference("2024-06-01 12:15", "ada", "allocated", 600, None)
     new = Difference("2024-06-01 12:30", "eve", "allocated", None, 5)
-    assert list(differences(result, path, UTC)) == [
+    assert list(differences(result, read_allocation(path, UTC))) == [
         Difference("2024-06-01 12:00", "ada", "allocated", 300, 301),
         late,
         new,
     ]
-    assert list(differences(result, path, UTC, tolerance_wh=1)) == [late, new]
+    assert list(differences(result, read_allocation(path, UTC), tolerance_wh=1)) == [late, new]

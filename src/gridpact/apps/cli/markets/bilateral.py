@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import print_json, print_rows, zone_from
+from gridpact.apps.cli.output import print_json, print_rows, warn_of_unused_columns, zone_from
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.markets.bilateral.rules import PRICE_MAX
 
@@ -87,6 +87,8 @@ def clear_bilateral(
         time_zone=time_zone,
     )
     inputs = read_inputs(file, readings, options)
+    warn_of_unused_columns(file, inputs.table.source.unused)
+    warn_of_unused_columns(readings, inputs.metered.unused_columns)
     settlement = settle(inputs, options.tariff, options.rules, options.scoring)
     if output is not None:
         write_table(output, tabulate_contracts(settlement, inputs.table))

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents
+from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents, warn_of_unused_columns
 
 if TYPE_CHECKING:
     from gridpact.markets.blocks.clearing import Choice
@@ -29,6 +29,7 @@ def clear_blocks(
     from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
 
     order_file = read_day(file)
+    warn_of_unused_columns(file, order_file.unused_columns)
     orders = [*order_file.blocks, *(order for slot in order_file.quotes for order in slot)]
     warn_of_cents(file, max(order.price_micro_per_kwh for order in orders))
     choice = choose_blocks(order_file.day)

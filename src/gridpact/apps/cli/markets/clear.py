@@ -11,7 +11,7 @@ from gridpact.apps.cli.markets.bilateral import clear_bilateral
 from gridpact.apps.cli.markets.blocks import clear_blocks
 from gridpact.apps.cli.markets.sharing import clear_sharing
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents
+from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents, warn_of_unused_columns
 from gridpact.core.output_files import write_output
 from gridpact.core.registry import Listing, order_books
 
@@ -71,6 +71,7 @@ def _build_command(name: str) -> Callable[..., None]:
         from gridpact.markets.order_book.table_clearing import clear_table
 
         table, matching = clear_table(file, name, tie, time_zone, ("--tie", "--time-zone"))
+        warn_of_unused_columns(file, table.unused_columns)
         warn_of_cents(file, table.highest_micro_per_kwh)
         table = replace(table, slots=pl.Series(table.name_slots()))
         trades = tabulate_trades(table, matching)

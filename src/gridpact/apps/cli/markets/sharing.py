@@ -7,7 +7,13 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, print_rows, zone_from
+from gridpact.apps.cli.output import (
+    EXIT_FAILED_CHECK,
+    print_json,
+    print_rows,
+    warn_of_unused_columns,
+    zone_from,
+)
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -69,19 +75,23 @@ def clear_sharing(
         allocate,
         by_hour,
         differences,
+        read_allocation,
         read_metered,
         write_allocations,
     )
 
     zone = zone_from(time_zone)
     metered = read_metered(file, zone)
+    warn_of_unused_columns(file, metered.unused_columns)
     rules = _build_rules(key, terms, metered, zone)
     allocations = allocate(rules, by_hour(metered) if key == HOURLY else metered)
     if output is not None:
         write_allocations(output, allocations)
-    mismatches = (
-        [] if against is None else list(differences(allocations, against, zone, tolerance_wh))
-    )
+    mismatches = []
+    if against is not None:
+        theirs = read_allocation(against, zone)
+        warn_of_unused_columns(against, theirs.unused_columns)
+        mismatches = list(differences(allocations, theirs, tolerance_wh))
     if as_json:
         print_json(
             {"file": str(file), "key": key, **_summarize(allocations)}

@@ -1,6 +1,6 @@
 """Reading a day's quotes and blocks from a table, and writing the traded volumes."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC
 from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
@@ -71,6 +71,7 @@ class FileDay:
     """Block orders, by index in `day.blocks`."""
     quotes: list[list[FileOrder]]
     """Quotes of each slot, in the order of its `Ladder`."""
+    unused_columns: Sequence[str] = ()
 
 
 def read_day(path: Path) -> FileDay:
@@ -102,7 +103,7 @@ def read_day(path: Path) -> FileDay:
     orders = [FileOrder(*row) for row in zip(*columns, strict=True)]
     _report(table, PARENT, dict(_check_links(orders)))
     table.check()
-    return _day(orders, table.name, in_time=in_time)
+    return replace(_day(orders, table.name, in_time=in_time), unused_columns=table.unused)
 
 
 def _list_texts(table: Columns, key: str) -> list[str]:

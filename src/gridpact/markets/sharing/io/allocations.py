@@ -161,17 +161,8 @@ def write_allocations(path: Path, allocations: Allocations) -> None:
     write_table(path, table)
 
 
-def differences(
-    allocations: Allocations, path: Path, zone: tzinfo, tolerance_wh: int = 0
-) -> Iterator[Difference]:
-    """Compare an allocation with that of a third party, such as the grid operator.
-
-    Args:
-        path: a file with `allocated_wh`, `surplus_wh` or both, or their kWh forms.
-        tolerance_wh: differences up to this size are ignored, to allow for other rounding.
-
-    Yields:
-        Every difference, by time and meter. A missing row counts as no allocation.
+def read_allocation(path: Path, zone: tzinfo) -> Energies:
+    """Read a file with `allocated_wh`, `surplus_wh` or both, or their kWh forms.
 
     Raises:
         InputError: all problems of the file.
@@ -183,6 +174,20 @@ def differences(
         raise InputError(
             [Problem(path.name, f"has no column {names}; add it to the header in line 1")]
         )
+    return theirs
+
+
+def differences(
+    allocations: Allocations, theirs: Energies, tolerance_wh: int = 0
+) -> Iterator[Difference]:
+    """Compare an allocation with that of a third party, such as the grid operator.
+
+    Args:
+        tolerance_wh: differences up to this size are ignored, to allow for other rounding.
+
+    Yields:
+        Every difference, by time and meter. A missing row counts as no allocation.
+    """
     ours = {ALLOCATED: allocations.allocated_wh, SURPLUS: allocations.surplus_wh}
     starts_s = np.union1d(allocations.metered.starts_s, theirs.starts_s)
     meters = sorted({*allocations.metered.meters, *theirs.meters})

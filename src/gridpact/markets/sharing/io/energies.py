@@ -62,6 +62,7 @@ class Energies:
     """Shape (T, M): whether there is a row."""
     registers: dict[str, NDArray[np.bool_]]
     """Whether each meter has a number in any row; shape (M,), keyed by requested quantity."""
+    unused_columns: list[str]
 
 
 def open_energies(
@@ -133,7 +134,9 @@ def read_energies(table: Columns, zone: tzinfo) -> Energies:
     labels = list(map(str, table[START][first_rows]))
     names = texts[meter_rows].to_list()
     ids = ids[meter_rows]
-    return Energies(table.name, starts_s, labels, names, ids, amounts, present, registers)
+    return Energies(
+        table.name, starts_s, labels, names, ids, amounts, present, registers, table.unused
+    )
 
 
 def _read_times(table: Columns, meters: IntArray, zone: tzinfo) -> IntArray:
