@@ -24,6 +24,7 @@ from gridpact.core.model import (
     TariffWindow,
     TieRule,
 )
+from gridpact.core.model.grid import CurtailmentRule
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference
 from gridpact.core.model.routes import RoutingMethod
 from gridpact.core.registry import BUILT_IN_ORDER_BOOKS
@@ -89,7 +90,9 @@ def draw_scenario(seed, slot_lengths_s):
     payer = rng.choice((FeePayer.BUYER, FeePayer.SELLER, FeePayer.SHARED))
     members = rng.sample(VILLAGE.members, rng.randint(4, 7))
     limits = replace(VILLAGE.network.limits, loading_max_percent=rng.choice((1, 2, 100)))
-    network = replace(VILLAGE.network, limits=limits, routing=rng.choice((None, *RoutingMethod)))
+    rule = None if seed % 8 == 5 else CurtailmentRule.PRO_RATA
+    routing = rng.choice((None, *RoutingMethod))
+    network = replace(VILLAGE.network, rule=rule, limits=limits, routing=routing)
     has_grid = seed % 4 in {1, 2}
     scenario = replace(
         VILLAGE,

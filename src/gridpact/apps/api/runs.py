@@ -23,6 +23,7 @@ from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder
 from gridpact.energy.metering.import_warnings import is_about_missing_data
 from gridpact.markets.microgrid.io.days import BUILT_IN as MICROGRID_DAYS
 from gridpact.node.engine.identity import EMBEDDED
+from gridpact.simulation.reports.physics import describe_overload, grid_totals
 from gridpact.simulation.runner.baseline import NETTING
 from gridpact.simulation.runner.trade_log import TradeLog
 from gridpact.simulation.scenario import (
@@ -84,7 +85,8 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
 
     Warns:
         SettingWarning: a setting had no effect, a member's bids were rejected, a microgrid missed
-            its storage target, or firm settlement gave a gain without trade.
+            its storage target, firm settlement gave a gain without trade, or a limit of the grid
+            was violated.
     """
     check_types(
         out=(out, PATH | None),
@@ -236,3 +238,6 @@ def _warn_about_settings(result: RunResult) -> None:
     for remark in result.remarks:
         if is_about_setting(remark) or is_about_missing_data(remark) or NETTING in remark:
             warnings.warn(remark, SettingWarning, stacklevel=4)
+    # The remarks already name the slots whose power flow has no solution.
+    if (grid := grid_totals(result)) and grid.violations:
+        warnings.warn(describe_overload(result), SettingWarning, stacklevel=4)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import polars as pl
 
 from gridpact.apps.api.sweep_table import (
+    ENERGY_CHANGE,
     EQUIPMENT,
     INPUTS,
     NO_BAND,
@@ -44,7 +45,7 @@ MARKET_FIELDS = ("market", "market.mechanism")
 PAGE = "index.html"
 TABLES = ("members", "groups", "summary", "member_summary")
 COSTS = {"cost_mean_nano": "total_nano", "cost_without_market_mean_nano": "without_market_nano"}
-"""Metrics of cost, each with the members' column whose negated mean it is."""
+"""Metrics of cost, each with the members' column to which `ENERGY_CHANGE` is added."""
 GROUP_METRICS = ("members", "gain_mean_nano", "gain_min_nano", "losing_percent", "gini", *COSTS)
 PEAK_METRICS = ("import_peak_w", "import_peak_without_market_w", "import_peak_change_w")
 
@@ -230,7 +231,11 @@ def _split_groups(
 
 def _describe_group(members: pl.DataFrame) -> dict[str, object]:
     """Return the `GROUP_METRICS` of some members of a run."""
-    costs = {name: -sum(members[column]) / len(members) for name, column in COSTS.items()}
+    # The amount without the market already has the difference between both runs' final energy.
+    change_nano = sum(members[ENERGY_CHANGE])
+    costs = {
+        name: -(sum(members[column]) + change_nano) / len(members) for name, column in COSTS.items()
+    }
     return {**describe_gains(members["difference_nano"].to_list()), **costs}
 
 

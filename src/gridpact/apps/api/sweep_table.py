@@ -34,6 +34,7 @@ EQUIPMENT = {
 INPUTS, REASON = "inputs_sha256", "engine_reason"
 NO_BAND, WARNINGS = "slots_without_band", "warnings"
 OFF_BILL = "off_bill_nano"
+ENERGY_CHANGE = "energy_change_nano"
 OFF_BILL_WARNING = (
     "the gains exclude allowance fines and trades of allowances and certificates; see "
     f"{OFF_BILL} in the table of members"
@@ -86,11 +87,13 @@ def _tabulate_members(study: Study) -> pl.DataFrame:
         )
         amounts = [getattr(account, name) for name in sums.values()]
         amounts.append(-study.off_bill_costs_nano.get(member.participant_id, 0))
+        change = study.energy_changes.get(member.participant_id)
+        amounts.append(change.value_nano if change else 0)
         rows.append((member.participant_id, member.group or None, *map(bool, equipment), *amounts))
     schema = {
         **dict.fromkeys(("participant", "group"), pl.String),
         **dict.fromkeys(EQUIPMENT, pl.Boolean),
-        **dict.fromkeys((*sums, OFF_BILL), pl.Int64),
+        **dict.fromkeys((*sums, OFF_BILL, ENERGY_CHANGE), pl.Int64),
     }
     return pl.DataFrame(rows, schema, orient="row")
 

@@ -87,12 +87,16 @@ def describe_violations(runs: pl.DataFrame) -> str:
         f"and loading up to {real_text(worst['loading_max_percent'], 1)} %"
     )
     more = "another " if runs["unsolved_slots"].sum() else ""
+    text = (
+        f"In {more}{len(violating):,} of {len(runs):,} runs, grid limits are violated, up to "
+        f"{worst['violations']:,} times in a run, with {extremes}. Violations cost nothing"
+    )
+    if not worst["curtailed_wh"]:
+        return f"{text}, so read the gains beside violations in the table of runs."
     return (
-        f"In {more}{len(violating):,} of {len(runs):,} runs, grid limits remain violated, up to "
-        f"{worst['violations']:,} times in a run, with {extremes}. Violations cost nothing, while "
-        f"curtailment does; these runs curtail up to {energy_text(worst['curtailed_wh'])} and "
-        f"spill up to {energy_text(worst['spilled_wh'])}. Compare violations, curtailed_wh and "
-        "spilled_wh in the table of runs."
+        f"{text}, while curtailment does; these runs curtail up to "
+        f"{energy_text(worst['curtailed_wh'])} and spill up to {energy_text(worst['spilled_wh'])}. "
+        "Compare violations, curtailed_wh and spilled_wh in the table of runs."
     )
 
 

@@ -23,7 +23,11 @@ from gridpact.apps.api.sweep_results import (
     write_gains,
 )
 from gridpact.apps.api.sweep_table import FILE, FinishedRun, SweepTable, lock_folder, tabulate_run
-from gridpact.apps.api.sweep_warnings import list_setting_warnings
+from gridpact.apps.api.sweep_warnings import (
+    describe_unsolved_runs,
+    describe_violations,
+    list_setting_warnings,
+)
 from gridpact.apps.api.version_notice import note_old_version
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import (
@@ -99,7 +103,8 @@ def sweep(
 
     Warns:
         SettingWarning: a setting had no effect, a member's bids were rejected, a microgrid missed
-            its storage target, or firm settlement gave a gain without trade.
+            its storage target, firm settlement gave a gain without trade, or a run violated a limit
+            of the grid.
     """
     with _run_sweep(scenario, vary, out, jobs, dask, progress) as (table, _, _):
         return table.frame
@@ -184,7 +189,9 @@ def _run_sweep(
         currency = "currency units" if "currency" in vary else content["currency"]
         yield table, content.get("name", "scenario"), currency
     # Warn last, so that the results are saved even if warnings are errors.
-    for warning in list_setting_warnings(table.frame, table.fields, currency):
+    notes = list_setting_warnings(table.frame, table.fields, currency)
+    notes += [describe_unsolved_runs(table.frame), describe_violations(table.frame)]
+    for warning in filter(None, notes):
         warnings.warn(warning, SettingWarning, stacklevel=4)
 
 

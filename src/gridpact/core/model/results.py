@@ -166,11 +166,21 @@ class HomeResult:
     """Electrical energy that is still owed to vehicles, loads and a cold building at the end."""
     stored_left_wh: int = 0
     """Drawable energy at the end in the battery, and in vehicles beyond their need."""
+    initial_energy_wh: int = 0
+    """The counterpart of `final_energy_wh` before the first slot."""
 
     @property
     def final_energy_wh(self) -> int:
         """Energy that is stored at the end, less that which is still owed."""
         return self.stored_left_wh - self.unfinished_wh
+
+
+@dataclass(frozen=True, slots=True)
+class EnergyChange:
+    """A member's final energy less its initial energy; + if its devices end fuller."""
+
+    energy_wh: int
+    value_nano: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -526,6 +536,8 @@ class RunResult:
     """`homes` in the run without a market."""
     netting_nano: int = 0
     """Part of the gain from covering a member's import with its own export."""
+    energy_changes: dict[str, EnergyChange] = field(default_factory=dict)
+    """The change of the energy in devices, by the id of each member for which it is not zero."""
     consensus: ConsensusRun | None = None
     """The replay through a simulated protocol; None if the run had no profile."""
     home_series: HomeSeries | None = field(default=None, repr=False, compare=False)

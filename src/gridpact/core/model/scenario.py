@@ -89,7 +89,8 @@ class NetworkPolicy:
     """Network reference, in the syntax of `docs/reference/grid.md`."""
     folder: Path
     """Base folder for a relative path in the reference."""
-    rule: CurtailmentRule = CurtailmentRule.PRO_RATA
+    rule: CurtailmentRule | None = CurtailmentRule.PRO_RATA
+    """None if no trade is curtailed, so that violations are only reported."""
     limits: GridLimits = field(default_factory=GridLimits)
     power_factor_permille: int = 930
     """Inductive power factor of all loads; generators feed in active power only."""

@@ -1,4 +1,4 @@
-"""The warning that a sweep's settings end with different amounts of unbilled energy."""
+"""The warning that a sweep's settings differ in unpriced energy: missed targets and stored heat."""
 
 from typing import TYPE_CHECKING
 
@@ -10,12 +10,7 @@ from gridpact.simulation.reports.baseline import RESERVE_TOLERANCE_WH
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-_LABELS = {
-    "unfinished_wh": "still needed",
-    "missing_wh": "of missed targets",
-    "stored_left_wh": "left in storage",
-    "heat_left_wh": "of heat left",
-}
+_LABELS = {"missing_wh": "of missed targets", "heat_left_wh": "of heat left"}
 
 
 def describe_final_energy(runs: pl.DataFrame, fields: Sequence[str]) -> str:
@@ -34,6 +29,6 @@ def describe_final_energy(runs: pl.DataFrame, fields: Sequence[str]) -> str:
         return ""
     return (
         "Costs omit energy that differs between the settings at the end, for all members together "
-        f"by up to {', '.join(amounts)}. A setting that leaves more undone or less stored looks "
+        f"by up to {', '.join(amounts)}. A setting that misses more or leaves less heat looks "
         "too cheap, so price these columns of the table of runs before you compare costs."
     )

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from statistics import fmean
 from typing import TYPE_CHECKING
 
 import polars as pl
@@ -264,15 +263,12 @@ def market_day(study: Study, market: str) -> MarketDay:
 
 
 def _value_final_energy_ug(study: Study) -> int:
-    """Price the final energy beyond the paired run's at the mean intensity of imports.
-
-    Ours: that energy later replaces imports of its owner or of a neighbour.
-    """
+    """Return the carbon of the final energy beyond the paired run's."""
     own_wh, paired_wh = (
         int((homes["stored_left_wh"] - homes["unfinished_wh"]).sum())
         for homes in (study.homes, study.homes_without_market)
     )
-    return round((own_wh - paired_wh) * fmean(study.carbon_slots["import_mg_per_kwh"]))
+    return study.estimate_import_ug(own_wh - paired_wh)
 
 
 def gini_permille(gains: Sequence[int]) -> int | None:

@@ -43,8 +43,8 @@ def lead_of(comparison: Comparison) -> str:
         )
     if violating := [NAMES.get(d.market, d.market) for d in comparison.days if d.violations]:
         words += (
-            f" Grid limits remain violated with {', '.join(violating)}. Violations cost nothing, "
-            'while curtailment does, so read the gains beside "Limits violated" and "Spilled".'
+            f" Grid limits are violated with {', '.join(violating)}. Violations cost nothing, "
+            'so read the gains beside "Limits violated" and "Spilled".'
         )
     if not any(day.shared_later_wh for day in comparison.days):
         return words

@@ -6,6 +6,7 @@ from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.comparison.statistics import ALL_MEMBERS
 from gridpact.simulation.comparison.sweep_summary import (
     COST,
+    COST_MEANING,
     COST_WITHOUT,
     GAIN,
     GINI,
@@ -62,7 +63,7 @@ def render_sweep(summary: pl.DataFrame, name: str, currency: str, warning: str) 
     )
     costs, peaks = _pair_series(COST_WITHOUT, COST), _pair_series(PEAK_WITHOUT, PEAK)
     charts = {
-        "cost": ("Cost per member", "What a member pays minus what it receives.", costs),
+        "cost": ("Cost per member", COST_MEANING, costs),
         "gain": ("Gain per member", "The mean gain of each group, over the whole run.", gains),
         "losing": ("Who loses", "The share of each group that is worse off.", losing),
         "peak": ("Peak import", "The highest net import of all members in one slot.", peaks),

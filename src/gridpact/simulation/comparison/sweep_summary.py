@@ -45,6 +45,10 @@ class Metric:
 
 MEMBERS = Metric("members", "Members", "", 1, 0)
 COST = Metric("cost_mean_nano", "Cost per member", "{}", NANO_PER_CURRENCY, 2)
+COST_MEANING = (
+    "Cost is what a member pays, less what it receives and the value of the energy that the run "
+    "adds to its battery and cars."
+)
 COST_WITHOUT = Metric(
     "cost_without_market_mean_nano", "Cost without market", "{}", NANO_PER_CURRENCY, 2
 )
@@ -147,8 +151,8 @@ def format_summary(summary: pl.DataFrame, currency: str) -> str:
     if len(combinations) > len(shown):
         parts[-1] += f"\nand {len(combinations) - len(shown):,} more"
     note = (
-        "Cost is what a member pays minus what it receives. Gains and the change of the peak are "
-        f"against the same run without a market. {explain_intervals(combinations)}"
+        f"{COST_MEANING} Gains and the change of the peak are against the same run without a "
+        f"market. {explain_intervals(combinations)}"
     )
     return "\n\n".join(filter(None, [legend, *parts, fill(note, TERMINAL_WIDTH)]))
 

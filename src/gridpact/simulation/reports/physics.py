@@ -154,7 +154,8 @@ def _describe_curtailment(result: RunResult, totals: GridTotals) -> str:
         )
     if not totals.is_complete:
         return ""
-    if can_curtail(result) and any(slot.state.trades for slot in result.slots):
+    has_trades = can_curtail(result) and any(slot.state.trades for slot in result.slots)
+    if has_trades and not totals.violated_slots:
         return f"The lines carried every trade; {loading}."
     return f"{loading[0].upper()}{loading[1:]}."
 

@@ -15,6 +15,7 @@ import numpy as np
 
 from gridpact.core.model import Settlement
 from gridpact.core.model.assets import Planning
+from gridpact.core.model.results import EnergyChange
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.amounts import money_with_code
 from gridpact.core.units import floor_divide
@@ -83,6 +84,8 @@ class Baseline:
     """Ids of the members whose net energy differs between the runs in any slot."""
     netting_nano: int
     """Part of all members' gain from covering a member's import with its own export."""
+    energy_changes: dict[str, EnergyChange]
+    """As in `RunResult`."""
 
     def stack_figures(self) -> IntArray:
         """Return the figures that a bill is compared by, in the order of `BillResult`."""
@@ -243,7 +246,25 @@ def pair_with_baseline(
         net_without_market_wh=paired.net_without_market_wh.sum(axis=0).tolist(),
         changed_members=tuple(sorted(scenario.members[row].participant_id for row in changed_rows)),
         netting_nano=_value_netting(scenario, profiles, prices, tariffs, net_wh),
+        energy_changes=_value_energy_changes(scenario, profiles, tariffs, homes, paired),
     )
+
+
+def _value_energy_changes(
+    scenario: Scenario,
+    profiles: Profiles,
+    tariffs: IntArray,
+    homes: Sequence[HomeResult],
+    paired: PairedEnergy,
+) -> dict[str, EnergyChange]:
+    """Price each member's final energy less its initial energy, which no bill of the run has."""
+    names = [member.participant_id for member in scenario.members]
+    by_name = {home.participant_id: home.final_energy_wh - home.initial_energy_wh for home in homes}
+    added_wh = paired.added_wh or [by_name.get(name, 0) for name in names]
+    return {
+        names[row]: EnergyChange(added_wh[row], value_nano)
+        for (row, _), value_nano in value_final_energy(scenario, profiles, tariffs, added_wh)
+    }
 
 
 def _compare_final_energy(

@@ -10,6 +10,7 @@ import numpy as np
 from gridpact.core.model import HomeResult
 from gridpact.core.model.device_series import DeviceSeries
 from gridpact.core.units import UWH_PER_WH
+from gridpact.simulation.agents.home_state import home_state
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -81,6 +82,9 @@ class DeviceLog:
     def summarize(self, row: int, state: HomeState, spilled_wh: IntArray) -> HomeResult:
         """Return a member's energy totals and shortfalls over the slots delivered so far."""
         building, totals = state.building, self._totals[:, np.searchsorted(self._rows, row)]
+        initial = home_state(state.home, state.row)
+        initial.look_ahead(initial.next_s)
+        initial_wh = initial.sum_stored_uwh() // UWH_PER_WH - sum(initial.sum_unfinished_wh())
         return HomeResult(
             participant_id=state.home.participant_id,
             planning=state.home.planning,
@@ -92,5 +96,6 @@ class DeviceLog:
             heat_left_wh=building.heat_uwh // UWH_PER_WH if building else 0,
             unfinished_wh=sum(state.sum_unfinished_wh()),
             stored_left_wh=state.sum_stored_uwh() // UWH_PER_WH,
+            initial_energy_wh=initial_wh,
             **dict(zip(_TOTALS, totals.tolist(), strict=True)),
         )

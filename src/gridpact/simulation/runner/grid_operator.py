@@ -22,13 +22,13 @@ from gridpact.energy.grid import (
 from gridpact.energy.grid.feed_in import SlotCheck
 from gridpact.energy.grid.headroom import Headroom
 from gridpact.operations.carbon_tracing import Connections
-from gridpact.simulation.runner.paths import Router, plan_delivery
+from gridpact.simulation.runner.paths import DeliverableFlows, Router, plan_delivery
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model import Member, NetworkPolicy, Slot
-    from gridpact.core.model.grid import PowerFlow
+    from gridpact.core.model.grid import CurtailmentRule, PowerFlow
     from gridpact.core.quantize import FloatArray, IntArray
     from gridpact.ledger.rules.paths import RoutesPayload
     from gridpact.simulation.runner.market_agents import PhysicalFlows, Trade
@@ -89,6 +89,8 @@ class GridOperator:
 
         Trades only divide the expected exchange, so the flow with all of them is the same for any.
         """
+        if self.policy.rule is None:
+            return self._router is None
         if self._router is not None or len(self.network.buses) > HEADROOM_BUSES_MAX:
             return False
         export_w = np.array(expected_wh, np.float64) * (SECONDS_PER_HOUR / slot.length_s)
@@ -133,14 +135,17 @@ class GridOperator:
             )
             for trade in trades
         }
-        check = self._build_check(slot, expected_wh, trades)
-        (undelivered, queue, _), exempt = plan_delivery(
-            requested, check, self._router, is_shared=is_shared
-        )
+        exempt: dict[int, int] = {}
+        if self.policy.rule is None:
+            queue = self._router.route_all(requested, slot.length_s) if self._router else None
+            flows = DeliverableFlows((), queue)
+        else:
+            check = self._build_check(slot, expected_wh, trades, self.policy.rule)
+            flows, exempt = plan_delivery(requested, check, self._router, is_shared=is_shared)
         paths = None
-        if self._router is not None and queue is not None:
-            paths = self._router.paths(requested, ends, queue, slot.length_s)
-        missing = {shortfall.trade: shortfall for shortfall in undelivered}
+        if self._router is not None and flows.queue is not None:
+            paths = self._router.paths(requested, ends, flows.queue, slot.length_s)
+        missing = {shortfall.trade: shortfall for shortfall in flows.undelivered}
         cuts = tuple(
             TradeCut(
                 trade.number,
@@ -160,7 +165,7 @@ class GridOperator:
         return DeliverableTrades(cuts, paths), exempt_wh
 
     def _build_check(
-        self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]
+        self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade], rule: CurtailmentRule
     ) -> SlotCheck:
         """Return the check of a slot, whose baseline is the expected exchange outside trades."""
         baseline_wh = list(expected_wh)
@@ -174,8 +179,7 @@ class GridOperator:
         baseline_w, q_var = self._at_buses(
             np.stack([member_baseline_w, self._q_var(expected_w)], axis=1)
         )
-        policy = self.policy
-        return SlotCheck(self.model, baseline_w, q_var, policy.rule, policy.limits, slot.length_s)
+        return SlotCheck(self.model, baseline_w, q_var, rule, self.policy.limits, slot.length_s)
 
     def observe(
         self,

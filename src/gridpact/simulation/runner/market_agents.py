@@ -87,6 +87,8 @@ class PairedEnergy(NamedTuple):
     """Costs outside the bills, such as fuel, that the market saved; negative if it added them."""
     more_stored_wh: Sequence[int] = ()
     """Each member's final energy less the paired run's, if the market runs the storages itself."""
+    added_wh: Sequence[int] = ()
+    """In that case, each member's final energy less its initial energy."""
 
 
 class AgentResults(NamedTuple):

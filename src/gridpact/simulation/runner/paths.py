@@ -59,6 +59,11 @@ class Router:
         invariant(fault is None, f"the computed paths are invalid: {fault!r}")
         return routing
 
+    def route_all(self, trades: Sequence[BusTrade], slot_length_s: int) -> PathQueue | None:
+        """Return paths for all the energy, as the ledger requires; None if some has no path."""
+        routing = self.route(trades, slot_length_s)
+        return None if routing.undelivered else routing.queue
+
     def routes(self, members: Iterable[Member]) -> RoutesPayload | None:
         """Return the data that replicas need to recompute the same paths.
 
@@ -193,9 +198,7 @@ def plan_delivery(
         if fed.curtailed_wh
     )
     left = [replace(trade, energy_wh=trade.energy_wh - fed.curtailed_wh) for trade, fed in pairs]
-    routing = None if router is None else router.route(left, length_s)
-    # The ledger accepts the paths of a slot only if they carry all its contracts.
-    queue = None if routing is None or routing.undelivered else routing.queue
+    queue = None if router is None else router.route_all(left, length_s)
     return DeliverableFlows(undelivered, queue), {}
 
 

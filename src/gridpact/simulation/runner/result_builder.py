@@ -146,6 +146,7 @@ class ResultBuilder:
                 self.scenario, self.profiles, self._bought, self._net, paired.net_without_market_wh
             ),
             netting_nano=baseline.netting_nano,
+            energy_changes=baseline.energy_changes,
         )
         netting = describe_netting(baseline.netting_nano, self.scenario.currency)
         remarks = (netting, *list_idle_settings(result), *result.remarks)

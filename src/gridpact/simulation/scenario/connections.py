@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 FORMS = "simbench:CODE | pandapower:FILE | pgm:FILE | csv:FOLDER | none"
 RULES = {
+    "none": None,
     "pro_rata": CurtailmentRule.PRO_RATA,
     "last_in_first_out": CurtailmentRule.LAST_IN_FIRST_OUT,
 }
@@ -72,13 +73,14 @@ class DataSources:
 
 
 def read_network(
-    table: TableReader, folder: Path, *, of_grid: bool | None
+    table: TableReader, folder: Path, version: int, *, of_grid: bool | None
 ) -> tuple[NetworkPolicy | None, Connections | None]:
     """Read the network policy and the network's buses.
 
     Args:
         table: the [network] table; its `region` key is read with the tariff.
         folder: base of relative paths.
+        version: the scenario's version.
         of_grid: whether the profiles are those of the built-in grid, which is then the default
             network; None if that is unknown.
 
@@ -91,7 +93,8 @@ def read_network(
     policy = NetworkPolicy(
         reference=reference,
         folder=folder,
-        rule=table.choice("curtailment", RULES, default="pro_rata"),
+        # Real communities never curtail a trade, and neither do all markets or the paired run.
+        rule=table.choice("curtailment", RULES, default="none" if version > 1 else "pro_rata"),
         limits=GridLimits(
             vm_min_pu=table.real("vm_min_pu", *VM_MIN_PU, default=defaults.vm_min_pu),
             vm_max_pu=table.real("vm_max_pu", *VM_MAX_PU, default=defaults.vm_max_pu),

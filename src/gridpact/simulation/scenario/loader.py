@@ -39,6 +39,7 @@ from gridpact.simulation.scenario.heating_tables import read_weather
 from gridpact.simulation.scenario.homes import RunDays
 from gridpact.simulation.scenario.market_settings import (
     ORDERS_PER_SLOT,
+    check_market,
     get_default_tolerance_permille,
     refuse_keys_of_others,
     settings_reader,
@@ -49,7 +50,6 @@ from gridpact.simulation.scenario.profile_table import read_profile_source, read
 from gridpact.simulation.scenario.profiles import load_profiles, simbench_problems
 from gridpact.simulation.scenario.series_tables import (
     add_series,
-    check_series,
     list_series_warnings,
 )
 from gridpact.simulation.scenario.setting_effects import list_ineffective_settings
@@ -200,7 +200,7 @@ def _read(
     network, market = top.table("network"), top.table("market")
     mechanism = market.choice("mechanism", {name: name for name in MARKETS}, default="auction")
     settings = settings_reader(mechanism)
-    policy, connections = read_network(network, path.parent, of_grid=of_grid)
+    policy, connections = read_network(network, path.parent, version, of_grid=of_grid)
     first_day = top.day("first_day", FIRST_DATE, LAST_DATE)
     days = top.integer("days", 1, DAYS_MAX, default=1)
     settlement = market.choice("settlement", SETTLEMENTS, default="metered")
@@ -285,7 +285,7 @@ def _read(
     refuse_keys_of_others(market)
     for table in (network, market, top):
         table.finish()
-    problems = [] if findings.problems else [*settings.problems(scenario), *check_series(scenario)]
+    problems = [] if findings.problems else check_market(scenario)
     if of_grid and findings.roots.isdisjoint(DATA_ROOTS):
         problems += simbench_problems(scenario)
     for problem in problems:

@@ -3,9 +3,9 @@
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from gridpact.core.errors import InputError
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.scenario import SCORE_TOLERANCE_PERMILLE
-from gridpact.core.registry import MARKETS, load
+from gridpact.core.registry import MARKETS, Feature, load
 from gridpact.energy.tables.toml_table import Findings, TableReader
 from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING
 from gridpact.simulation.scenario.series_tables import check_series
@@ -13,7 +13,6 @@ from gridpact.simulation.scenario.series_tables import check_series
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.errors import Problem
     from gridpact.core.model import Profiles, Scenario
 
 OWN_RULE = "to use a rule of your own, install it as a plug-in: see `gridpact manual extending`"
@@ -80,10 +79,28 @@ def in_market(scenario: Scenario, market: str) -> Scenario:
         InputError: the scenario does not fit the market.
     """
     chosen = replace(scenario, mechanism=market)
-    problems = [*settings_reader(market).problems(chosen), *check_series(chosen)]
-    if problems:
+    if problems := check_market(chosen):
         raise InputError(problems)
     return chosen
+
+
+def check_market(scenario: Scenario) -> list[Problem]:
+    """Return the problems that make a scenario unsuitable for its market."""
+    market = scenario.mechanism
+    problems = [*settings_reader(market).problems(scenario), *check_series(scenario)]
+    if requires_curtailment(scenario) and Feature.FIXED_TRADES in MARKETS[market].lacks:
+        message = (
+            f"the {market} market cannot curtail trades, so it would gain from overloading the "
+            'grid; remove the key, or write "none"'
+        )
+        problems.append(Problem("network.curtailment", message))
+    return problems
+
+
+def requires_curtailment(scenario: Scenario) -> bool:
+    """Return whether every market must curtail; in version 1, only those that can do so."""
+    network = scenario.network
+    return scenario.version > 1 and network is not None and network.rule is not None
 
 
 def has_foreign_settings(scenario: Scenario) -> bool:

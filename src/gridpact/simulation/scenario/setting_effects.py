@@ -227,14 +227,16 @@ SETTINGS = (
     _Row("network.routing", lambda s: s.network and s.network.routing is not None, (_TRADES,)),
     _Row(
         "network.curtailment",
-        lambda s: s.network and s.network.rule is not CurtailmentRule.PRO_RATA,
+        lambda s: s.network and s.network.rule is CurtailmentRule.LAST_IN_FIRST_OUT,
         (_TRADES,),
     ),
     *(
         _Row(
             f"network.{name}",
             lambda s, name=name: (  # type: ignore[misc]
-                s.network and getattr(s.network.limits, name) != getattr(GridLimits(), name)
+                s.network
+                and s.network.rule is not None
+                and getattr(s.network.limits, name) != getattr(GridLimits(), name)
             ),
             (_TRADES,),
             " is checked, but curtails nothing: ",

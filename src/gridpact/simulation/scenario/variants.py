@@ -12,6 +12,7 @@ from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.plugins import versions
 from gridpact.core.registry import MARKETS
 from gridpact.core.version import __version__
+from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.simulation.scenario.fields import with_changes
 from gridpact.simulation.scenario.loader import DATA_ROOTS, load_scenario
 from gridpact.simulation.scenario.market_settings import OWN_RULE, in_market
@@ -156,9 +157,8 @@ def _hash(content: Mapping[str, Any], sources: Sequence[str]) -> str:
     plain = json.dumps(content, default=str)
     # Normalize, so that 1 equals 1.0 and the order of keys does not matter.
     canonical = json.dumps(json.loads(plain, parse_int=float), sort_keys=True)
-    return hashlib.sha256(
-        "\n".join((__version__, *versions(), canonical, *sources)).encode()
-    ).hexdigest()
+    parts = (__version__, f"rules {RULES_VERSION}", *versions(), canonical, *sources)
+    return hashlib.sha256("\n".join(parts).encode()).hexdigest()
 
 
 def _with_values(problem: Problem, runs: Sequence[Changes], several: set[str]) -> Problem:

@@ -1,6 +1,7 @@
 """The result of a study, which sweeps and comparisons read whichever path computed it."""
 
 from dataclasses import dataclass, field
+from statistics import fmean
 from typing import TYPE_CHECKING
 
 import polars as pl
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from gridpact.core.model import RunResult, Scenario
+    from gridpact.core.model.results import EnergyChange
     from gridpact.simulation.reports.physics import CarbonTotals
     from gridpact.simulation.reports.totals import Account
 
@@ -92,6 +94,8 @@ class Study:
     """Part of all members' gain from covering a member's import with its own export."""
     off_bill_costs_nano: Mapping[str, int] = field(default_factory=dict)
     """Net cost of allowances, fines and certificates, by member; gains exclude it."""
+    energy_changes: Mapping[str, EnergyChange] = field(default_factory=dict)
+    """As in `RunResult`."""
     sources: tuple[str, ...] = ()
     """Name and hash of each data file that the run read."""
 
@@ -109,6 +113,21 @@ class Study:
     def import_peak_without_market_w(self) -> int:
         """The same peak in the paired run without a market."""
         return find_import_peak_w(self.slots, "net_without_market_wh")
+
+    @property
+    def carbon_ug(self) -> int | None:
+        """Carbon of what members used and stored, less that of `energy_changes`, if traced."""
+        if self.carbon is None:
+            return None
+        added_wh = sum(change.energy_wh for change in self.energy_changes.values())
+        return self.carbon.load_ug + self.carbon.stored_ug - self.estimate_import_ug(added_wh)
+
+    def estimate_import_ug(self, energy_wh: int) -> int:
+        """Return the carbon of some final energy at the mean intensity of imports.
+
+        Ours: that energy later replaces imports of its owner or of a neighbour.
+        """
+        return round(energy_wh * fmean(self.carbon_slots["import_mg_per_kwh"]))
 
     def sum_tables(self) -> pl.DataFrame:
         """Return the totals as one row; those of an empty or incomplete table are null."""
@@ -146,7 +165,10 @@ class Study:
             name: getattr(self, name) for name in (*names, "transactions", "transaction_bytes")
         }
         figures["plain_homes"] = len(list_plain_homes(self.homes, self.homes_without_market))
-        return pl.concat([*parts, pl.DataFrame([figures])], how="horizontal")
+        figures["energy_change_nano"] = sum(c.value_nano for c in self.energy_changes.values())
+        figures["carbon_ug"] = self.carbon_ug
+        last = pl.DataFrame([figures], dict.fromkeys(figures, pl.Int64))
+        return pl.concat([*parts, last], how="horizontal")
 
 
 def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
@@ -169,6 +191,7 @@ def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
         buyer_baseline_nano=result.gains.buyer_baseline_nano,
         seller_baseline_nano=result.gains.seller_baseline_nano,
         netting_nano=result.netting_nano,
+        energy_changes=result.energy_changes,
         off_bill_costs_nano=sum_off_bill_costs_nano(result),
         sources=result.sources,
         carbon=carbon_totals(result),

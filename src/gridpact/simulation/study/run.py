@@ -34,6 +34,7 @@ from gridpact.simulation.runner.own_prices import list_own_prices
 from gridpact.simulation.runner.quoter import Quoter
 from gridpact.simulation.runner.trader import summarize_slot
 from gridpact.simulation.scenario import load_profiles
+from gridpact.simulation.scenario.market_settings import requires_curtailment
 from gridpact.simulation.scenario.setting_effects import is_about_setting, list_ineffective_settings
 from gridpact.simulation.scenario.sources import list_sources
 from gridpact.simulation.study.accounts import AccountSums
@@ -93,6 +94,8 @@ def _run_metered_rule(
         members=tuple(replace(member, settings=None) for member in scenario.members),
     )
     reasons = list_uncovered(replace(scenario, mechanism=BUILT_IN_ORDER_BOOKS[0], rule=None))
+    if requires_curtailment(scenario):
+        reasons.append("network.curtailment is set")
     if not reasons:
         try:
             study = _ArrayStudy(scenario, cache).run()
@@ -173,6 +176,7 @@ class _ArrayStudy:
             buyer_baseline_nano=-paid_nano,
             seller_baseline_nano=received_nano,
             netting_nano=baseline.netting_nano,
+            energy_changes=baseline.energy_changes,
             sources=self._sources,
             carbon=self._sum_carbon(rows, carbon_slots),
             transactions=transactions,

@@ -101,9 +101,10 @@ def test_members_and_groups_have_the_gains_of_a_run_on_the_ledger(street, gains)
     assert row["import_peak_w"] == -run.slots["metered_net_wh"].min()
 
 
-def test_cost_is_the_mean_bill_and_differs_from_its_baseline_by_the_gain(gains):
+def test_cost_counts_stored_energy_and_differs_from_its_baseline_by_the_gain(gains):
     groups = gains.groups.filter(group="all members")
-    expected = (-gains.runs["total_nano"] / gains.runs["members"]).to_list()
+    costs_nano = -gains.runs["total_nano"] - gains.runs["energy_change_nano"]
+    expected = (costs_nano / gains.runs["members"]).to_list()
     assert groups["cost_mean_nano"].to_list() == pytest.approx(expected)
     for row in gains.groups.iter_rows(named=True):
         saved_nano = row["cost_without_market_mean_nano"] - row["cost_mean_nano"]
@@ -196,8 +197,8 @@ def test_gains_from_unmet_needs_are_flagged(gains, tmp_path):
     assert colder.warning in colder.write_page(tmp_path).read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize("column", ["unfinished_wh", "stored_left_wh"])
-def test_final_energy_is_compared_between_settings_and_not_between_seeds(gains, column):
+@pytest.mark.parametrize("column", ["missing_wh", "heat_left_wh"])
+def test_unpriced_energy_is_compared_between_settings_and_not_between_seeds(gains, column):
     for wh_per_percent in (0, 1, 446):
         energy_wh = pl.col("seed") * 5000 + pl.col(SHARE) * wh_per_percent
         warning = replace(gains, runs=gains.runs.with_columns(energy_wh.alias(column))).warning

@@ -113,7 +113,7 @@ region = "south"
         (
             "curtailment",
             '"prorata"',
-            '\'prorata\' is not allowed; allowed: "pro_rata" | "last_in_first_out"; did you mean',
+            '\'prorata\' is not allowed; allowed: "none" | "pro_rata" | "last_in_first_out"; did',
         ),
         (
             "vm_min_pu",

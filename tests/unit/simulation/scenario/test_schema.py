@@ -41,6 +41,7 @@ APPLIED_LATER = {
     "battery.discharge_permille": DEFAULT_PERMILLE,
     "market.joint_default": "free",
     "market.tolerance_permille": get_default_tolerance_permille(2),
+    "network.curtailment": "none",
     "profiles.highest_w": HIGHEST_W,
 }
 """Defaults of the keys that the loader reads with a placeholder, or with that of version 1."""

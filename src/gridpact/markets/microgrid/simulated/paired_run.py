@@ -81,11 +81,13 @@ def simulate_paired_run(
         alone.turbine_wh[rows] = solved.turbine_wh[rows]
         alone.left_wh[rows] = solved.left_wh[rows]
     costs_nano, unbilled_alone_nano = _price(data, alone)
+    start_wh = _floor_to_wh([storage.content_start_uwh for storage in data.storages])
     paired = paired._replace(
         net_without_market_wh=alone.net_wh,
         homes_without_market=(),  # The run with the market has no table of homes to compare with.
         saved_nano=unbilled_alone_nano - unbilled_nano,
         more_stored_wh=(_floor_to_wh(content_uwh) - alone.left_wh).tolist(),
+        added_wh=(_floor_to_wh(content_uwh) - start_wh).tolist(),
     )
     return paired, costs_nano
 

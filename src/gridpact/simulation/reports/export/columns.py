@@ -240,7 +240,7 @@ VIOLATIONS: Table[SlotViolation] = Table(
         *fields("value limit", of="violation", kind=Kind.REAL),
     ),
 )
-"""One row per limit that is still violated after [curtailment](grid.md#what-sellers-withhold).
+"""One row per limit that is violated in a slot, after any [curtailment](grid.md#curtailment).
 
 Columns:
     kind, element: `loading`, `undervoltage`, `overvoltage` or `collapse`; the branch or bus.

@@ -74,6 +74,7 @@ MARGIN = 1.08
 """Axis headroom above the highest line."""
 
 RULE_TEXTS = {
+    None: "none; limits are checked, but no trade is curtailed",
     CurtailmentRule.PRO_RATA: "all trades over the bottleneck are curtailed by the same share",
     CurtailmentRule.LAST_IN_FIRST_OUT: "the latest trade over the bottleneck is curtailed first",
 }
@@ -182,7 +183,9 @@ def _render_violations(result: RunResult, totals: GridTotals) -> Html:
     title, why = "Limits violated", "This market does not curtail trades."
     if totals.has_curtailed:
         title += " despite curtailment"
-    if can_curtail(result):
+    if (network := result.scenario.network) and network.rule is None:
+        why = "This scenario does not curtail trades."
+    elif can_curtail(result):
         why = (
             "Curtailing trades could not prevent these violations, which come from consumption, "
             "untraded generation and forecast errors."

@@ -28,6 +28,7 @@ from gridpact.core.model import (
     TieRule,
 )
 from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.model.grid import CurtailmentRule
 from gridpact.simulation.scenario import builtin_scenario, load_profiles, load_scenario
 
 FILE = Path(gridpact.__file__).parent / "data/templates/village/scenario.toml"
@@ -148,7 +149,8 @@ def test_many_actions_are_decoded_like_single_ones():
 def test_rewards_add_up_to_the_bills_when_lines_are_congested():
     scenario = replace(builtin_scenario(), slot_length_s=sized(4, 1) * 3600, carbon=None)
     limits = replace(scenario.network.limits, loading_max_percent=8)
-    env = gridpact.parallel_env(replace(scenario, network=replace(scenario.network, limits=limits)))
+    network = replace(scenario.network, rule=CurtailmentRule.PRO_RATA, limits=limits)
+    env = gridpact.parallel_env(replace(scenario, network=network))
     totals = play(env)
     with env.replay() as result:
         assert result.audit().ok
