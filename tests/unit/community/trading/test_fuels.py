@@ -9,6 +9,7 @@ from tests.support.web_forms import read_errors, submit
 from tests.unit.apps.web.office_client import clicking
 
 from gridpact.community.actions.members.edits import ImportMembers
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.views.members.table import tabulate_members, write_csv
@@ -147,3 +148,14 @@ def test_earlier_rules_are_raised_unless_partners_must_agree(tmp_path, monkeypat
     else:
         admit(folder, table("technology", "gas"))
     assert len(read_fuels(folder)) == (not has_partner)
+
+
+@pytest.mark.parametrize(
+    ("technology", "codes"), [("gas", []), ("oil", []), ("", ["night_feed_in"])]
+)
+def test_a_plant_with_a_fuel_may_run_at_night(tmp_path, technology, codes):
+    office = found(tmp_path, table=table("technology", technology))
+    path = day_file(tmp_path, sun=0)
+    path.write_text(path.read_text().replace("01:00;1,000;0,000", "01:00;1,000;4,000"))
+    questions = ImportReadings([path]).plan(Office.open(office.folder), day(2)).questions
+    assert [finding.code for finding in questions] == codes

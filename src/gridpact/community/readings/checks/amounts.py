@@ -1,10 +1,11 @@
 """Plausibility check of imported readings against each member's usual consumption and feed-in."""
 
+from collections import defaultdict
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal
 from itertools import chain, islice
-from statistics import median_low, quantiles
+from statistics import median, median_low, quantiles
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.members.terms import point_id
@@ -28,10 +29,12 @@ from gridpact.community.readings.checks.dead_meters import (
     find_dead_hours,
     find_outage,
 )
+from gridpact.community.readings.checks.shape_findings import name_quantity
+from gridpact.community.readings.checks.shapes import BASE_W_MIN
 from gridpact.core.text.translation import Energy, Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from gridpact.community.member_types import Member
 
@@ -48,6 +51,8 @@ LOW_FACTOR = 20
 That day must have at least `LOW_USUAL_WH`. A holiday stays above the limit. Feed-in has no lower
 limit, because snow can stop it.
 """
+LOW_DAY_FACTOR = 200
+"""The factor for a single day, which a power cut can nearly empty. A wrong unit gives 1000."""
 PEAK_FACTOR, PEAK_HARMLESS_W = 5, 5_000
 """Power is flagged above both `PEAK_FACTOR` times a high daily peak and `PEAK_HARMLESS_W`."""
 RATING_FACTOR = 2
@@ -87,7 +92,8 @@ class Comparison(NamedTuple):
 
 def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals) -> Comparison:
     """Compare new readings with the stored ones, or with their own days if few are stored."""
-    amounts, outliers, ratios = [], [], []
+    amounts, outliers = [], []
+    ratios: dict[date | None, list[float]] = defaultdict(list)  # None stands for all days.
     note = None
     for member in members:
         series = list(select_series(member, new))
@@ -103,14 +109,27 @@ def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals
                 continue
             usual_wh = median_low(total.energy_wh for total in reference) * len(days)
             usuals_wh[direction] += usual_wh
-            if direction == CONSUMPTION and usual_wh:
-                ratios.append(energy_wh / usual_wh)
+            singles = list(_list_single_days(days, history))
+            if direction == CONSUMPTION:
+                ratios[None] += _estimate_factor(days.values(), reference)
+                for day, earlier in singles:
+                    ratios[day] += _estimate_factor([days[day]], earlier)
             name = member.name if point == member.name else f"{member.name}, {point}"
             if direction == FEED_IN and history:
                 reference = _select_reference(drop_covered_days(history), days)
-            if reference and (warning := _find_outlier(name, direction, days, reference, usual_wh)):
+            if not reference:
+                continue
+            if warning := _find_outlier(name, direction, days, reference, usual_wh):
                 warnings.append(warning)
-            elif reference and direction == CONSUMPTION:
+                continue
+            for day, earlier in singles:
+                # Zeros have checks of their own, and a thaw is an outlier only among covered days.
+                wh = days[day].energy_wh
+                if wh and all(_is_far(direction, [days[day]], x) for x in (reference, earlier)):
+                    place = Message("{name}, on {day}", name=name, day=day)
+                    usual_wh = median_low(total.energy_wh for total in earlier)
+                    warnings.append(_describe_energy(place, direction, wh, usual_wh))
+            if direction == CONSUMPTION:
                 dead = chain(
                     find_dead_days(name, days, reference, series),
                     find_dead_end(name, direction, days, history),
@@ -141,7 +160,7 @@ def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals
         outliers += warnings
     if not any(amount.usual_consumption_wh or amount.usual_feed_in_wh for amount in amounts):
         note = None
-    return Comparison(amounts, [*_find_shift(ratios), *outliers], note)
+    return Comparison(amounts, [*_find_shifts(ratios), *outliers], note)
 
 
 def find_scaled_replacements(
@@ -190,7 +209,7 @@ def find_new_records(
             if len(high) >= RECORD_DAYS:
                 day = max(high, key=lambda day: days[day].peak_w)
                 name = member.name if point == member.name else f"{member.name}, {point}"
-                yield _describe_peak(name, Message("feed-in"), day, days[day].peak_w, known_w)
+                yield _describe_peak(name, FEED_IN, day, days[day].peak_w, known_w)
 
 
 def check_rating(member: Member, power_w: int, new: DayTotals, old: DayTotals) -> Iterator[Message]:
@@ -235,6 +254,36 @@ def _select_reference(
     return reference if len(reference) >= REFERENCE_DAYS_MIN else None
 
 
+def _list_single_days(
+    new: Mapping[date, DayTotal], stored: Mapping[date, DayTotal]
+) -> Iterator[tuple[date, list[DayTotal]]]:
+    """Yield each of several days with the reference days that a file of its own would have.
+
+    Otherwise the sound days that follow would hide a day that has raised a question.
+    """
+    if len(new) > 1 and len(stored) >= REFERENCE_DAYS_MIN:
+        reference = [stored[day] for day in find_nearest(stored, min(new))]
+        for day in sorted(new):
+            yield day, reference
+            reference = [new[day], *reference[: REFERENCE_DAYS - 1]]
+
+
+def _is_far(direction: int, days: Collection[DayTotal], reference: Sequence[DayTotal]) -> bool:
+    """Return whether the mean energy of some days is far from that of the reference days."""
+    # Percentiles instead of extremes, because some reference days may be wrong themselves.
+    daily_wh = [total.energy_wh for total in reference]
+    low_wh, high_wh = find_percentile(daily_wh, 10), find_percentile(daily_wh, 90)
+    mean_wh = sum(total.energy_wh for total in days) // len(days)
+    excess_wh = DEVICE_WH if _allows_device(direction, days) else HIGH_EXCESS_WH
+    low_factor = LOW_FACTOR if len(days) > 1 else LOW_DAY_FACTOR
+    too_low = direction == CONSUMPTION and low_wh >= max(LOW_USUAL_WH, low_factor * mean_wh)
+    return too_low or mean_wh > max(HIGH_FACTOR * high_wh, high_wh + excess_wh)
+
+
+def _allows_device(direction: int, days: Collection[DayTotal]) -> bool:
+    return direction == CONSUMPTION and all(total.shape for total in days)
+
+
 def _find_outlier(
     name: str,
     direction: int,
@@ -243,25 +292,10 @@ def _find_outlier(
     usual_wh: int,
 ) -> Message | None:
     """Return a warning if a metering point's energy or power is far from its reference days."""
-    # Percentiles instead of extremes, because some reference days may be wrong themselves.
-    daily_wh = [total.energy_wh for total in reference]
-    low_wh, high_wh = find_percentile(daily_wh, 10), find_percentile(daily_wh, 90)
-    energy_wh = sum(total.energy_wh for total in days.values())
-    mean_wh = energy_wh // len(days)
-    excess_wh, harmless_w = HIGH_EXCESS_WH, PEAK_HARMLESS_W
-    if direction == CONSUMPTION and all(total.shape for total in days.values()):
-        excess_wh, harmless_w = DEVICE_WH, DEVICE_W
-    too_high = mean_wh > max(HIGH_FACTOR * high_wh, high_wh + excess_wh)
-    too_low = direction == CONSUMPTION and low_wh >= max(LOW_USUAL_WH, LOW_FACTOR * mean_wh)
-    quantity = Message("feed-in") if direction == FEED_IN else Message("consumption")
-    if too_high or too_low:
-        return Message(
-            "{name}: {quantity} is {energy}, but usually {usual}; check the readings and the unit",
-            name=name,
-            quantity=quantity,
-            energy=Energy(energy_wh),
-            usual=Energy(usual_wh),
-        )
+    if _is_far(direction, days.values(), reference):
+        energy_wh = sum(total.energy_wh for total in days.values())
+        return _describe_energy(name, direction, energy_wh, usual_wh)
+    harmless_w = DEVICE_W if _allows_device(direction, days.values()) else PEAK_HARMLESS_W
     peaks_w = [total.peak_w for total in reference if total.peak_w]
     if len(peaks_w) < REFERENCE_DAYS_MIN:
         return None
@@ -269,29 +303,65 @@ def _find_outlier(
     day = max(days, key=lambda day: days[day].peak_w)
     if days[day].peak_w <= max(PEAK_FACTOR * usual_w, harmless_w):
         return None
-    return _describe_peak(name, quantity, day, days[day].peak_w, usual_w)
+    return _describe_peak(name, direction, day, days[day].peak_w, usual_w)
 
 
-def _describe_peak(name: str, quantity: Message, day: date, peak_w: int, usual_w: int) -> Message:
+def _describe_energy(name: str | Message, direction: int, wh: int, usual_wh: int) -> Message:
+    return Message(
+        "{name}: {quantity} is {energy}, but usually {usual}; check the readings and the unit",
+        name=name,
+        quantity=name_quantity(direction),
+        energy=Energy(wh),
+        usual=Energy(usual_wh),
+    )
+
+
+def _describe_peak(name: str, direction: int, day: date, peak_w: int, usual_w: int) -> Message:
     return Message(
         "{name}: {quantity} reaches {peak} kW on {day}, but usually at most {usual} kW; "
         "check the readings",
         name=name,
-        quantity=quantity,
+        quantity=name_quantity(direction),
         peak=Decimal(peak_w // 100) / 10,
         day=day,
         usual=Decimal(usual_w // 100) / 10,
     )
 
 
-def _find_shift(ratios: Sequence[float]) -> Iterator[Message]:
+def _estimate_factor(days: Collection[DayTotal], reference: Sequence[DayTotal]) -> list[float]:
+    """Return consumption as a multiple of the usual one; nothing if a meter cannot show that."""
+    if not (usual_wh := median_low(total.energy_wh for total in reference) * len(days)):
+        return []
+    ratio = sum(total.energy_wh for total in days) / usual_wh
+    shapes, usual = ([total.shape for total in x if total.shape] for x in (days, reference))
+    if not (shapes and usual):
+        return [ratio]
+    # Rain raises what a solar home draws, but at night only if the home has a battery.
+    if median_low(shape.base_w for shape in usual) < BASE_W_MIN:
+        return []
+    usual_night_wh = max(median_low(shape.night_wh for shape in usual), 1) * len(shapes)
+    night_ratio = sum(shape.night_wh for shape in shapes) / usual_night_wh
+    # A wrong factor shows at night too. The square allows for the nights' own variation.
+    return [median((1, ratio, night_ratio**2))]
+
+
+def _find_shifts(ratios: Mapping[date | None, Sequence[float]]) -> Iterator[Message]:
     """Warn if most metering points deviate alike, as with a wrong unit or a column read twice."""
-    if (factor := _find_common_factor(ratios)) is not None:
+    if (factor := _find_common_factor(ratios.get(None, ()))) is not None:
         yield Message(
             "The typical member consumed {factor} times the usual amount; check the unit and the "
             "columns of the files",
             factor=factor,
         )
+        return
+    for day in sorted(filter(None, ratios)):
+        if (factor := _find_common_factor(ratios[day])) is not None:
+            yield Message(
+                "On {day}, the typical member consumed {factor} times the usual amount; check the "
+                "unit and the columns of the files",
+                day=day,
+                factor=factor,
+            )
 
 
 def _find_common_factor(ratios: Sequence[float]) -> Decimal | None:

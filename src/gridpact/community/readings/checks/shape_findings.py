@@ -49,7 +49,7 @@ def report_fault(
         is_explained: whether own use or an earlier answer explains a weak plant.
         is_alone: whether the other meters are as usual, so that the file's unit is right.
     """
-    quantity = _name_quantity(direction)
+    quantity = name_quantity(direction)
     factor = _round_median(ratios)
     fault = {
         "register_as_energy": Message(
@@ -85,15 +85,13 @@ def report_fault(
 
 def report_part(name: str, direction: int, ratios: Mapping[date, float]) -> Finding:
     """Return the question on a wrong factor in a part of some days."""
-    factor = _round_median(ratios)
     fault = Message(
         "In a part of the day, the {quantity} is {factor} times the usual amount of these "
         "hours. Check the unit of the file that has this part.",
-        quantity=_name_quantity(direction),
-        factor=factor,
+        quantity=name_quantity(direction),
+        factor=_round_median(ratios),
     )
-    advised = join_messages(" ", fault, _advise_unit(float(factor)))
-    return Finding("constant_factor", Level.CONFIRM, _add_days(name, ratios, advised))
+    return Finding("constant_factor", Level.CONFIRM, _add_days(name, ratios, fault))
 
 
 def report_shift(name: str, direction: int, shift: Shift) -> Finding:
@@ -109,7 +107,7 @@ def report_shift(name: str, direction: int, shift: Shift) -> Finding:
         fault = Message(
             "The {quantity} is {factor} times the usual amount at all hours. Ask the sender about "
             "the meter's multiplier.",
-            quantity=_name_quantity(direction),
+            quantity=name_quantity(direction),
             factor=factor,
         )
     text = Message(
@@ -118,7 +116,8 @@ def report_shift(name: str, direction: int, shift: Shift) -> Finding:
     return Finding("constant_factor", Level.CONFIRM, text)
 
 
-def _name_quantity(direction: int) -> Message:
+def name_quantity(direction: int) -> Message:
+    """Return the word for a direction."""
     return Message("feed-in") if direction == FEED_IN else Message("consumption")
 
 

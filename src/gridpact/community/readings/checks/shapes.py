@@ -31,7 +31,7 @@ from gridpact.community.readings.checks.silent_plants import SUMMER, check_silen
 from gridpact.energy.metering.plausibility import SOLAR_WH_MIN
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Container, Iterator, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.findings import Finding
@@ -85,7 +85,11 @@ class _Norm(NamedTuple):
 
 
 def check_shapes(
-    members: Sequence[Member], new: DayTotals, stored: DayTotals, parts: Factors | None = None
+    members: Sequence[Member],
+    new: DayTotals,
+    stored: DayTotals,
+    parts: Factors | None = None,
+    engines: Container[Member] = (),
 ) -> list[Finding]:
     """Return a finding per metering point, direction and kind of fault in the new readings.
 
@@ -93,6 +97,7 @@ def check_shapes(
 
     Args:
         parts: the days of which a part has a wrong factor.
+        engines: the members whose plant burns a fuel, and so runs whenever its owner likes.
     """
     meters, findings = _Meters(new, stored), []
     parts = {series: dict(days) for series, days in (parts or {}).items()}
@@ -106,6 +111,8 @@ def check_shapes(
             name = member.name if point == member.name else f"{member.name}, {point}"
             is_plant = not any(held.takes for held in member.holdings if held.point == point)
             faults = meters.find_faults(series, days, plants, has_own_use=has_own_use)
+            if member in engines:
+                faults.pop("night_feed_in", None)
             for day in faults.get("constant_factor", ()):
                 parts.get(series, {}).pop(day, None)
             for code, faulty in faults.items():
@@ -114,7 +121,7 @@ def check_shapes(
                     and not (is_plant and _is_weak_in_summer(faulty))
                     and not meters.is_weak_too_long(series, faulty, has_own_use=has_own_use)
                 )
-                is_alone = _is_weather(meters.ask_neighbours(series, min(faulty)) or 0)
+                is_alone = meters.has_usual_neighbours(series, min(faulty))
                 findings.append(
                     report_fault(
                         code, name, direction, faulty, is_explained=is_explained, is_alone=is_alone
@@ -328,6 +335,11 @@ class _Meters:
         """Return the neighbours' change, unless it is too large to be right."""
         ratio = self.ask_neighbours(series, day) or 1
         return ratio if _is_weather(ratio) else 1
+
+    def has_usual_neighbours(self, series: tuple[str, int], day: date) -> bool:
+        """Return whether other meters of either direction show that the file's unit is right."""
+        sides = series, ("", 1 - series[1])
+        return any(_is_weather(self.ask_neighbours(side, day, count_min=1) or 0) for side in sides)
 
     def ask_neighbours(
         self, series: tuple[str, int], day: date, count_min: int = NEIGHBOURS.start

@@ -125,6 +125,14 @@ def test_a_factor_between_power_and_energy_names_the_unit_to_set(factor, unit):
     assert "--set" not in str(select_browser_variant(finding.message))
 
 
+@pytest.mark.parametrize(("side", "day"), [(CONSUMPTION, LOAD), (FEED_IN, SOLAR)])
+def test_one_usual_column_is_enough_to_keep_the_files_unit(side, day):
+    stored = totals(CONSUMPTION, [LOAD] * 10) | totals(side, [day] * 10, point="b")
+    new = totals(CONSUMPTION, [scale(LOAD, 4)], 10) | totals(side, [day], 10, point="b")
+    [finding] = check_shapes(MEMBERS[CONSUMPTION], new, stored)
+    assert "--set" not in str(finding)
+
+
 BEHIND_BATTERY = [0] * 7 + LOAD[7:]
 
 

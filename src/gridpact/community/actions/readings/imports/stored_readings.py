@@ -4,6 +4,7 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.readings.imports.types import Import
+from gridpact.community.members.sites import FUELS
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.checks.amounts import (
     check_rating,
@@ -75,7 +76,8 @@ def check_plausibility(
         if (site := sites[person.id]).plant_w:
             rated_w = site.plant_w + (site.battery_w or 0)
             comparison.outliers.extend(check_rating(person.member, rated_w, totals, history))
-    shapes = check_shapes(members, totals, history, parts)
+    engines = [person.member for person in people if sites[person.id].technology in FUELS]
+    shapes = check_shapes(members, totals, history, parts, engines)
     shapes += find_shifted_times(members, totals, history, parse_zone(office.settings.time_zone))
     return plan._replace(totals=totals, comparison=comparison, shapes=shapes)
 
