@@ -23,7 +23,7 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
-from gridpact.lab.benches.community import START, write_day, write_members
+from gridpact.lab.benches.community import ANSWER, START, write_day, write_members
 from gridpact.lab.benches.day import through_the_year
 from gridpact.lab.invoice_sender import fill_in_sender
 from gridpact.lab.resource_usage import processor_s
@@ -113,11 +113,13 @@ class Case(NamedTuple):
     baseline: Callable[[], Figures]
 
 
-def run_python(source: Path, *arguments: object, python: object = sys.executable) -> str:
+def run_python(
+    source: Path, *arguments: object, python: object = sys.executable, stderr: int | None = None
+) -> str:
     """Run Python with the gridpact of a source folder, and return its output."""
     command = [str(python), *map(str, arguments)]
     environment = os.environ | {"PYTHONPATH": str(source), "TQDM_DISABLE": "1"}
-    return subprocess.check_output(command, env=environment, text=True)
+    return subprocess.check_output(command, env=environment, text=True, stderr=stderr)
 
 
 def time_command(source: Path, *arguments: object) -> Figures:
@@ -189,8 +191,12 @@ def import_month(source: Path, folder: Path) -> None:
     for number, (first, end) in enumerate(profiles.days):
         write_day(files[number], START + timedelta(days=number), net_wh[:, first:end])
     # Many homes have the same profile. An earlier version may not ask about that.
-    asks = "--accept" in community("import", "--help")
-    community("import", folder, *files, *(("--accept", "unusual_amount") if asks else ()))
+    try:
+        community("import", folder, *files, stderr=subprocess.STDOUT)
+    except subprocess.CalledProcessError as error:
+        if not (answer := ANSWER.search(error.output)):
+            raise
+        community("import", folder, *files, *answer[0].split())
 
 
 def time_network(source: Path) -> Figures:

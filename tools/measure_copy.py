@@ -17,6 +17,7 @@ from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
 from tests.support.monthly_run import open_session, serve_mail
+from tests.support.questions import perform
 from tests.support.sepa_office import ADA_IBAN, configure
 from tests.support.webdav_server import WebDavServer, run_webdav_server
 
@@ -24,7 +25,6 @@ from gridpact.community.actions.backups.office_copy import ChooseTarget
 from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.restoration import stage_copy
 from gridpact.community.actions.backups.target_copier import follow_target, update_target
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.members.edits import EditMember, ImportMembers
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.readings.meter_files import ImportReadings

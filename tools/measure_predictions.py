@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, Any
 
 import gridpact
 from gridpact.apps.cli import app
+from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import MARKET, Office
 from gridpact.community.settings import get_status_on
@@ -172,7 +173,12 @@ def run_community(street: Street, market: str, folder: Path) -> Path:
             run_command("advance", office, f"{morning:%Y-%m-%dT%H:%M}")
         file = write_meters(folder / f"{day}.csv", street, [day])
         # Some of the measured homes have days without any consumption.
-        run_command("import", office, file, "--set", "unit=kwh", "--accept", "unusual_amount")
+        community, action = (
+            gridpact.Community(office),
+            ImportReadings([file], settings={"unit": "kwh"}),
+        )
+        answers = [item for item in community.plan(action).answers if "unusual_amount" in item]
+        community.apply(action, accept=answers)
     if is_trading:
         run_command("advance", office, days[-1] + timedelta(5))  # A day is final after three more.
     return office

@@ -21,11 +21,11 @@ from tests.properties.office_driver import Sequence, run_seeds
 from tests.properties.office_trading_driver import TradingSequence
 from tests.support.accountant_books import compare_with_books
 from tests.support.document_rules import broken_rules
+from tests.support.questions import perform
 
 from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.actions.corrections.manual_rows import AddManualRow
 from gridpact.community.actions.corrections.past_periods import CorrectPeriod
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.members.registration.update import apply_update, update_of
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session

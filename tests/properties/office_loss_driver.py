@@ -24,9 +24,9 @@ from tests.properties.office_contract_driver import MarketSequence
 from tests.properties.office_driver import Sequence, fake_pdf, run_seeds
 from tests.properties.office_trading_driver import TradingSequence
 from tests.support.clock import freeze_clock, restore_clock
+from tests.support.questions import AnsweringCommunity
 from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 
-from gridpact import Community
 from gridpact.community.actions.backups.copier import finish_copy
 from gridpact.community.actions.backups.office_copy import ChooseTarget
 from gridpact.community.actions.backups.office_key import new_code
@@ -107,7 +107,7 @@ class Loss:
 
     def set_up(self):
         super().set_up()
-        self.log, self.program = [], Community(self.folder)
+        self.log, self.program = [], AnsweringCommunity(self.folder)
         self.disk, self.unplugged = self.home / "disk", self.home / "unplugged"
         self.disk.mkdir()
         self.left = {}
@@ -155,7 +155,7 @@ class Loss:
         """Apply an action, and return its result; None if its files are held back."""
         with self.simulate(today):
             try:
-                program = Community(folder) if folder else self.program
+                program = AnsweringCommunity(folder) if folder else self.program
                 return program.apply(action, accept=accept).result
             except InputError as error:
                 if {stop.code for stop in list_stops(error)} != {UNCONFIRMED}:

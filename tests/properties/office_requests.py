@@ -4,9 +4,9 @@ from concurrent.futures import ThreadPoolExecutor
 from random import Random
 
 from tests.support.clock import clock_at
+from tests.support.questions import AnsweringCommunity
 from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 
-from gridpact import Community
 from gridpact.community.actions.members.edits import EditMember
 from gridpact.community.members.fields import format_member
 from gridpact.community.modes.lookup import get_mode
@@ -19,7 +19,7 @@ class Clients:
     def __init__(self, folder, seed, counts):
         # Its own generator leaves the sequence of events of each seed as it is without requests.
         self.rng, self.folder, self.counts = Random(f"requests {seed}"), folder, counts
-        self.programs = [Community(folder, author="treasurer") for _ in range(2)]
+        self.programs = [AnsweringCommunity(folder, author="treasurer") for _ in range(2)]
 
     def send(self, action, today, accept=()):
         """Send an action up to three times, at once with a change of address that is repeated too.

@@ -76,7 +76,7 @@ class TableSequence:
         session = Session(Office.open(self.folder), self.today, datetime.now(UTC), lambda: self.key)
         plan = make_plan(action, session)
         assert {question.code for question in plan.questions} <= set(accept), plan.questions
-        apply_plan(action, plan, session, Request("command", "treasurer"))
+        apply_plan(action, plan, session, Request("command", "treasurer"), plan.answers)
         return {finding.code for finding in plan.findings}
 
     def list_questions(self):

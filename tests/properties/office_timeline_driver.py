@@ -136,7 +136,7 @@ class TimelineSequence:
         self.forget_state()
         plan = make_plan(action, session)
         assert {question.code for question in plan.questions} <= set(accept), plan.questions
-        apply_plan(action, plan, session, Request("command", "treasurer"))
+        apply_plan(action, plan, session, Request("command", "treasurer"), plan.answers)
         self.seen |= {key: self.timeline[key] for key in CHOICES if key not in self.undated}
         return {finding.code for finding in plan.findings}
 

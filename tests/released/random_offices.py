@@ -18,11 +18,12 @@ from tests.properties.office_contract_driver import MarketSequence
 from tests.properties.office_correction_driver import KINDS as MISTAKES
 from tests.properties.office_driver import Sequence
 from tests.released.accounts import read_accounts
+from tests.support.questions import perform
 
-from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.payments import UndoBookings, WithdrawBankFile
 from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.actions.payments.unexecuted import MarkNotExecuted
+from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.members.directory import read_people

@@ -14,7 +14,7 @@ from unittest.mock import patch
 import msgspec
 import typer
 from tests.released.recordings import PASSPHRASE, copy_private, unpack_recording
-from typer.testing import CliRunner
+from tests.unit.apps.cli.small_run import call
 
 import gridpact
 from gridpact.apps.cli import app
@@ -147,9 +147,9 @@ def run_samples() -> Iterator[tuple[str, list[str]]]:
         patch.dict(os.environ, GRIDPACT_PASSPHRASE=PASSPHRASE),
     ):
         for path, arguments in SAMPLES.items():
-            result = CliRunner().invoke(app, f"{path} {arguments} --json")
-            assert result.exit_code == 0, (path, result.output, result.exception)
-            yield f"gridpact {path}", sorted(set(list_json_keys(json.loads(result.stdout))))
+            result = call(*f"{path} {arguments} --json".split())
+            assert result.code == 0, (path, result.out, result.err)
+            yield f"gridpact {path}", sorted(set(list_json_keys(result.json)))
 
 
 def read_surface() -> Surface:

@@ -27,12 +27,12 @@ from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, SUN, SUNS, TODAY, join, month, new_office
 from tests.support.document_forgeries import FORGERIES, Sent, page_with
 from tests.support.folder_templates import copy_office
+from tests.support.questions import AnsweringCommunity
 from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 from tests.support.tariff_settings import close_period, edit_settings, new_swiss_office, time_table
 from tests.unit.apps.cli.small_run import call
 from tests.unit.community.settings.test_billing_calendar import make_office, run_close, set_billing
 
-from gridpact import Community
 from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.checker.page import _script
 from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
@@ -237,7 +237,7 @@ def correct_november(home: Path, mode: str) -> list[tuple[Path, str]]:
             month(office)
         close(office, PERIOD, unlock(office.folder / KEY), TODAY)
         folder = office.folder
-    community, before = Community(folder), issued_documents(Office.open(folder))
+    community, before = AnsweringCommunity(folder), issued_documents(Office.open(folder))
     status = "small_business" if mode == "trading" else "standard"
     prices = {"shared": 14} if mode == "sharing" else {}
     office = edit_settings(Office.open(folder), fee_per_month=2, vat=f'"{status}"', **prices)

@@ -22,8 +22,8 @@ from tests.support.monthly_run import (
     poll,
     serve_mail,
 )
+from tests.support.questions import perform
 
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.requests import Request
 from gridpact.community.billing.mail import letters_of

@@ -23,6 +23,7 @@ from tests.support.monthly_run import (
     open_session,
     serve_mail,
 )
+from tests.support.questions import perform
 from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, SUN_IBAN, book_entries, configure
 from tests.support.waiting import extend_deadlines
 from tests.support.webdav_server import PASSWORD, run_webdav_server
@@ -31,7 +32,6 @@ from gridpact.community.actions.backups.office_copy import ChooseTarget
 from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.restoration import stage_copy
 from gridpact.community.actions.backups.target_copier import update_target
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
 from gridpact.community.actions.requests import Request
 from gridpact.community.backups.targets import types, webdav

@@ -6,6 +6,7 @@ from datetime import date, timedelta
 import pytest
 from tests.support.clock import ClockDate
 from tests.support.folder_templates import copy_office
+from tests.support.questions import AnsweringCommunity
 from tests.support.sepa_office import build_office
 
 from gridpact import Community
@@ -54,7 +55,7 @@ class CopiedOffice:
 
     def apply(self, action, folder=None, accept=()):
         """Apply an action, and return the codes of its findings."""
-        receipt = Community(folder or self.folder).apply(action, accept=accept)
+        receipt = AnsweringCommunity(folder or self.folder).apply(action, accept=accept)
         return {finding.code for finding in receipt.findings}
 
     def copy(self, folder=None):

@@ -5,11 +5,11 @@ import re
 from contextlib import contextmanager
 from html import unescape
 
+from tests.support.questions import AnsweringCommunity
 from tests.support.web_forms import read_form
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, ended, send_files, words_of
 
-from gridpact import Community
 from gridpact.apps.web.credentials.accounts import Role
 
 SHOWN_AS_STEPS = {
@@ -27,7 +27,7 @@ class Program:
     channel = "python"
 
     def __init__(self, folder):
-        self.folder, self.community = folder, Community(folder)
+        self.folder, self.community = folder, AnsweringCommunity(folder)
         self.steps = []
         """Each action, with the channel that carried it out."""
         self.shown = set()
@@ -93,7 +93,7 @@ class Pages(Program):
 
     def post(self, path, **values):
         page = self._read(self.client.post(path, data=values))
-        if not self._may_confirm or 'name="accepted-warnings"' not in page.text:
+        if not self._may_confirm or ">Continue anyway<" not in page.text:
             return page
         questions = self.community.plan(self._action).questions
         assert {question.code for question in questions} <= set(self._accept)

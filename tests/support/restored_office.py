@@ -8,10 +8,10 @@ from datetime import date
 from unittest.mock import patch
 
 from tests.support.community_folder import day_file, join, take
+from tests.support.questions import AnsweringCommunity
 from tests.support.sepa_office import TABLE, configure
 from tests.support.trading_community import init
 
-from gridpact import Community
 from gridpact.community.actions.settings.edits import ConfirmRestore
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office
 from gridpact.core.model import Bill, Clock
@@ -44,7 +44,7 @@ def build_consortium(parent, rules=6):
 
 def do(folder, action, accept=()):
     """Plan and apply an action, and return its receipt."""
-    community = Community(folder)
+    community = AnsweringCommunity(folder)
     return community.apply(action, community.plan(action), accept=accept)
 
 

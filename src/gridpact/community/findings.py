@@ -1,7 +1,9 @@
 """Findings: the results of the office's checks, which commands, pages and programs all show."""
 
+from collections import defaultdict
 from dataclasses import dataclass
 from enum import StrEnum
+from hashlib import sha256
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -18,7 +20,7 @@ from gridpact.core.text.translation import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Container, Iterable
 
     from gridpact.core.errors import Translatable
 
@@ -61,6 +63,25 @@ def list_findings(
 ) -> list[Finding]:
     """Return a finding for each text that is not None."""
     return [Finding(code, level, _to_message(text)) for text in texts if text is not None]
+
+
+def name_answers(findings: Iterable[Finding]) -> dict[str, list[Finding]]:
+    """Group warnings and questions by their answer, `CODE:DIGEST`, which fits no other texts."""
+    groups = defaultdict(list)
+    for finding in findings:
+        if finding.level is not Level.NOTE:
+            groups[finding.code, finding.level].append(finding)
+    answers = {}
+    for (code, _), group in groups.items():
+        digest = sha256(repr(sorted(set(map(str, group)))).encode()).hexdigest()
+        answers[f"{code}:{digest[:8]}"] = group
+    return answers
+
+
+def select_unanswered(findings: Iterable[Finding], answers: Container[str]) -> list[Finding]:
+    """Return the warnings and questions that none of the answers covers."""
+    groups = name_answers(findings).items()
+    return [finding for answer, group in groups if answer not in answers for finding in group]
 
 
 def build_stop(code: str, problems: Iterable[Problem]) -> InputError:

@@ -99,14 +99,15 @@ class Community:
             plan: an earlier plan of this action. Nothing is changed if the result would differ.
             request_id: if the same action was applied with this id, its outcome is returned.
             strict: whether a warning stops the action.
-            accept: the codes of the questions, or with `strict` the warnings, that may pass.
+            accept: the answers to questions, as `Plan.answers` and the error give them. With
+                `strict`, also the codes of the warnings that may pass.
         Raises:
             InputError: the action is not possible, or its plan has a question that is not accepted.
             StoreError: the disk failed, or the ledger is damaged.
         """
         check_types(action=(action, Action), plan=(plan, Plan | None))
         if isinstance(accept, str) or not isinstance(accept, Collection):
-            text = f'{shown(accept)} is no list of codes; pass one like ["unusual_amount"]'
+            text = f'{shown(accept)} is no list of answers; pass one like ["erasure_final"]'
             raise InputError([Problem("accept", text)])
         request = build_request(action, self._author, request_id)
         with lock_folder(self.folder):
@@ -123,10 +124,6 @@ class Community:
             if strict:
                 execution.require_no_warnings(current, session, "strict")
             execution.require_released(action, self.folder, current.findings)
-            if questions := execution.list_unanswered(current, session):
-                codes = [*dict.fromkeys([*accept, *(item.code for item in questions)])]
-                remedy = f"continue with `accept={codes}`."
-                raise execution.build_unanswered_stop(questions, remedy)
             outcome = execution.apply_plan(action, current, session, request)
             execution.require_released(action, self.folder, outcome.findings)
         anchor_if_due(self.folder)

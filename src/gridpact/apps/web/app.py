@@ -10,6 +10,7 @@ from litestar.openapi.config import OpenAPIConfig
 
 from gridpact.apps.web.assets import send_asset
 from gridpact.apps.web.data.uploads import FILES_MAX
+from gridpact.apps.web.framework.confirmation import UnconfirmedError, ask_for_confirmation
 from gridpact.apps.web.framework.errors import (
     API,
     explain_bug,
@@ -77,6 +78,7 @@ def build_routes(site: Site) -> Litestar:
         exception_handlers={
             HTTPException: explain_http_error,
             InputError: explain_input_error,
+            UnconfirmedError: ask_for_confirmation,
             Exception: explain_bug,
         },
         openapi_config=OpenAPIConfig(

@@ -2,6 +2,7 @@
 
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import replace
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.backups.copier import (
@@ -22,7 +23,14 @@ from gridpact.community.database.requests import (
     select_requests,
 )
 from gridpact.community.database.versions import read_version
-from gridpact.community.findings import Level, build_stop, list_findings, list_stops
+from gridpact.community.findings import (
+    Level,
+    build_stop,
+    list_findings,
+    list_stops,
+    name_answers,
+    select_unanswered,
+)
 from gridpact.community.office import command_line
 from gridpact.community.payments.reconciliation import check_ledger_behind
 from gridpact.community.views.backups.office_copy import (
@@ -32,16 +40,17 @@ from gridpact.community.views.backups.office_copy import (
     require_current_office,
 )
 from gridpact.core.errors import GridpactError, InputError, Problem, StoreError
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, verbatim
 from gridpact.node.client.outages import NodeDownError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Collection, Iterable
     from pathlib import Path
 
     from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
     from gridpact.community.findings import Finding
 
+UNANSWERED = Message("A question is open. Open the page again, and repeat this step to see it.")
 _PARTLY_DONE = Message(
     "Earlier steps of this request are stored. Repeating it completes the rest, and does nothing "
     "twice."
@@ -104,22 +113,31 @@ def require_confirmed_digest[Preview, Result](
 
 def require_no_warnings[Preview](plan: Plan[Preview], session: Session, where: str) -> None:
     """Raise InputError if a plan has findings that are neither notes nor accepted."""
-    warnings = (item.code for item in plan.findings if item.level != Level.NOTE)
+    warnings = (item.code for item in select_unanswered(plan.findings, session.accepted))
     if codes := dict.fromkeys(code for code in warnings if code not in session.accepted):
         text = Message("Nothing was changed, because of warnings: {codes}.", codes=", ".join(codes))
         raise build_stop("strict", [Problem(where, text)])
 
 
-def list_unanswered[Preview](plan: Plan[Preview], session: Session) -> list[Finding]:
-    """Return the plan's questions that the caller has not accepted."""
-    return [finding for finding in plan.questions if finding.code not in session.accepted]
+def list_unanswered[Preview, Result](
+    action: Action[Preview, Result], plan: Plan[Preview], answers: Collection[str]
+) -> dict[str, list[Finding]]:
+    """Return the plan's open questions by the answer that would pass them."""
+    # These ask about the action, the folder or a setting as such, so they hide no other doubt.
+    general = action.confirmation, PUT_BACK, "retail_without_vat"
+    unanswered = {}
+    for answer, questions in name_answers(plan.questions).items():
+        shortest = questions[0].code if questions[0].code in general else answer
+        if answer not in answers and shortest not in answers:
+            unanswered[shortest] = questions
+    return unanswered
 
 
 def build_unanswered_stop(questions: Iterable[Finding], remedy: str) -> InputError:
     """Return the error for a caller that cannot be asked, with a problem for each question."""
     problems = [Problem("", finding.message, finding.code) for finding in questions]
     text = f"Nothing was changed, because a question is open. Remove its cause, or {remedy}"
-    return InputError([*problems, Problem("", text, "unanswered")])
+    return InputError([*problems, Problem("", verbatim(text).in_browser(UNANSWERED), "unanswered")])
 
 
 def require_released[Preview, Result](
@@ -136,9 +154,24 @@ def require_released[Preview, Result](
 
 
 def apply_plan[Preview, Result](
-    action: Action[Preview, Result], plan: Plan[Preview], session: Session, request: Request
+    action: Action[Preview, Result],
+    plan: Plan[Preview],
+    session: Session,
+    request: Request,
+    confirmed: Collection[str] = (),
 ) -> ActionOutcome[Result]:
-    """Apply a plan that was made under the lock that the caller still holds."""
+    """Apply a plan that was made under the lock that the caller still holds.
+
+    Args:
+        confirmed: the answers of a person who was asked. Unlike those in `session.accepted`, they
+            leave a lasting question open for the next time.
+    Raises:
+        InputError: the plan has a question that no answer covers.
+    """
+    answers = [*session.accepted, *confirmed]
+    if unanswered := list_unanswered(action, plan, answers):
+        remedy = f"continue with `accept={[*answers, *unanswered]}`."
+        raise build_unanswered_stop(chain(*unanswered.values()), remedy)
     folder = session.office.folder
     if plan.needs_key:
         _ = session.key  # A wrong passphrase must not leave a row in the log.
@@ -165,7 +198,7 @@ def apply_plan[Preview, Result](
     upgrade_notes = record_timeline(session.office, session.today)
     before, session.office.is_ledger_behind = _read_versions(session), False
     try:
-        with _keep_answers(plan, session):
+        with _keep_answers(action, plan, session):
             outcome = action.apply(session, plan.preview)
     except GridpactError as error:
         if isinstance(error, NodeDownError) and _read_versions(session) != before:
@@ -198,9 +231,12 @@ def apply_plan[Preview, Result](
     return replace(outcome, findings=[*outcome.findings, *findings]) if findings else outcome
 
 
-def _keep_answers[Preview](plan: Plan[Preview], session: Session) -> AbstractContextManager[None]:
+def _keep_answers[Preview, Result](
+    action: Action[Preview, Result], plan: Plan[Preview], session: Session
+) -> AbstractContextManager[None]:
     """Return a context that stores the answers to the lasting questions among the accepted ones."""
-    accepted = [item for item in plan.questions if item.code in session.accepted]
+    others = [*chain(*list_unanswered(action, plan, session.accepted).values())]
+    accepted = [item for item in plan.questions if item not in others]
     if not accepted:
         return nullcontext()
     # Finding the questions imports most of the office, which few commands need.
@@ -216,7 +252,11 @@ def _read_versions(session: Session) -> object:
 
 
 def perform[Preview, Result](
-    action: Action[Preview, Result], session: Session, request: Request, seen: str = ""
+    action: Action[Preview, Result],
+    session: Session,
+    request: Request,
+    seen: str = "",
+    confirmed: Collection[str] = (),
 ) -> ActionOutcome[Result]:
-    """Plan an action and apply it; see `make_plan`."""
-    return apply_plan(action, make_plan(action, session, seen), session, request)
+    """Plan an action and apply it; see `make_plan` and `apply_plan`."""
+    return apply_plan(action, make_plan(action, session, seen), session, request, confirmed)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 import msgspec
 
-from gridpact.community.findings import Finding, Level
+from gridpact.community.findings import Finding, Level, name_answers
 from gridpact.core.codec import sha256
 from gridpact.core.text.translation import Message
 
@@ -43,6 +43,12 @@ class Plan[Preview]:
         questions = (finding for finding in self.findings if finding.level is Level.CONFIRM)
         return [finding for finding in questions if finding not in self.deferred]
 
+    @property
+    def answers(self) -> list[str]:
+        """The values for `accept` that pass exactly this plan's questions, as `CODE:DIGEST`."""
+        deferred = (finding for finding in self.deferred if finding.level is Level.CONFIRM)
+        return [*name_answers(self.questions), *name_answers(deferred)]
+
 
 @dataclass(frozen=True)
 class ActionOutcome[Result]:
@@ -72,7 +78,7 @@ class Session:
     author: str = ""
     """The author of the request that is being applied."""
     accepted: Collection[str] = ()
-    """The codes of the findings that the caller has accepted in advance."""
+    """The answers and codes that the caller has given in advance."""
 
     @cached_property
     def key(self) -> SigningKey:
@@ -85,6 +91,8 @@ class Action[Preview, Result](ABC):
 
     name: ClassVar[str]
     """The action's name in the history, which stays the same in later releases."""
+    confirmation: ClassVar[str] = ""
+    """The code of the question whether the action is meant at all, which needs no digest."""
     finishes_first: ClassVar[bool] = False
     """Whether the plan depends on transactions that an interrupted command may have left."""
     hands_out_files: ClassVar[bool] = False

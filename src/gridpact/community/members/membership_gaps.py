@@ -1,7 +1,7 @@
 """Days between two memberships of one metering point, which a mistyped day often leaves."""
 
 from collections import defaultdict
-from datetime import timedelta
+from datetime import date, timedelta
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -10,7 +10,6 @@ from gridpact.core.text.translation import DayRange, Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
-    from datetime import date
 
     from gridpact.community.member_types import Person
 
@@ -22,10 +21,19 @@ class MembershipGap(NamedTuple):
     first_day: date
     last_day: date
     before: Person
-    after: Person
+    after: Person | None
+    """None if the metering point has no further holder."""
 
     def describe(self) -> Message:
         """Say that nobody is billed for these days."""
+        if self.after is None:
+            return Message(
+                "Nobody is billed for the readings of {point} after {day}, the last day of {name}. "
+                "Check that day, or add the member who follows.",
+                point=self.point,
+                day=self.first_day - timedelta(1),
+                name=self.before.member.name,
+            )
         return Message(
             "Nobody is billed for the days between the memberships of {before} and {after}: "
             "{days}. Check the last and the first day.",
@@ -35,8 +43,10 @@ class MembershipGap(NamedTuple):
         )
 
 
-def find_membership_gaps(people: Iterable[Person]) -> Iterator[MembershipGap]:
-    """Yield the gaps between the consecutive holders of each metering point."""
+def find_membership_gaps(
+    people: Iterable[Person], *, with_ends: bool = False
+) -> Iterator[MembershipGap]:
+    """Yield the gaps between each metering point's holders, and optionally after its last one."""
     holders = defaultdict(list)
     for person in people:
         for holding in person.member.holdings:
@@ -50,3 +60,6 @@ def find_membership_gaps(people: Iterable[Person]) -> Iterator[MembershipGap]:
                 yield MembershipGap(
                     new.point, old.last_day + day, new.first_day - day, before, after
                 )
+        last, person = rows[-1]
+        if with_ends and last.last_day < date.max:
+            yield MembershipGap(last.point, last.last_day + day, date.max, person, None)

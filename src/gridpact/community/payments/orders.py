@@ -131,9 +131,9 @@ def plan_files(
     return write_files(community, blocks, now, problems + early)
 
 
-def add_sepa_command(office: Office, advice: Message, codes: Sequence[str] = ()) -> Message:
+def add_sepa_command(office: Office, advice: Message, answers: Sequence[str] = ()) -> Message:
     """Name the command that writes the files later, since a finished run cannot be repeated."""
-    flags = (word for code in dict.fromkeys(codes) for word in ("--accept", code))
+    flags = (word for answer in answers for word in ("--accept", answer))
     command = command_line("bank sepa", office.folder, *flags)
     hint = Message("The command for that is `{command}`.", command=command)
     return join_messages(" ", advice, hint).in_browser(advice)

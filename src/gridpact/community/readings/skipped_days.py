@@ -74,7 +74,7 @@ def describe_skipped_gaps(
         # Stored readings have a lasting question of their own.
         if any(
             gap.first_day <= day <= gap.last_day
-            and not any(_is_stored(office, p, point_id, day) for p in (gap.before, gap.after))
+            and not any(_is_stored(office, p, point_id, day) for p in (gap.before, gap.after) if p)
             for day in days
         ):
             yield gap.describe()

@@ -2,6 +2,7 @@
 
 import csv
 import dataclasses
+import re
 import subprocess
 import sys
 from collections import defaultdict
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 START = datetime(2025, 1, 1)  # noqa: DTZ001 (as files have it)
 """The profiles are from 2016, but a full year of them must start on the first of a month."""
 SLOT = timedelta(minutes=15)
-_ACCEPTED = "--accept", "unusual_amount"
+ANSWER = re.compile(r"--accept unusual_amount\S*")
 """Many homes of the village have the same profile, which looks like a copied column."""
 
 
@@ -49,7 +50,11 @@ def bench_community(days: int = 31) -> dict[str, Figures]:
         def run(name: str, *rest: object) -> float:
             before = processor_s()
             command = map(str, (sys.executable, "-m", "gridpact", "community", name, folder, *rest))
-            subprocess.run(list(command), check=True, stdout=subprocess.DEVNULL)  # noqa: S603
+            done = subprocess.run(list(command), check=False, capture_output=True, text=True)  # noqa: S603
+            if "--accept" not in rest and (answer := ANSWER.search(done.stderr)):
+                return run(name, *rest, *answer[0].split())
+            sys.stderr.write(done.stderr)
+            done.check_returncode()
             spent[f"{name}_s"] += (seconds := processor_s() - before)
             return seconds
 
@@ -65,8 +70,8 @@ def bench_community(days: int = 31) -> dict[str, Figures]:
             write_day(paths[-1], day, net_wh[:, first:end])
             if tomorrow.day == 1 or number == days - 1:
                 if before_last := paths[:-1]:
-                    run("import", *before_last, *_ACCEPTED)
-                a_day_s = max(a_day_s, run("import", paths[-1], *_ACCEPTED))
+                    run("import", *before_last)
+                a_day_s = max(a_day_s, run("import", paths[-1]))
                 paths.clear()
             if tomorrow.day == 1:
                 run("close", f"{day:%Y-%m}", "--date", f"{tomorrow:%Y-%m-%d}")

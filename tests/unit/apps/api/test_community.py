@@ -8,11 +8,11 @@ from threading import Event
 
 import pytest
 from tests.support.clock import move_clock
+from tests.support.questions import AnsweringCommunity
 from tests.support.sepa_office import TABLE, build_office, close_month
 from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
 
-from gridpact import Community
 from gridpact.community.actions.billing.documents import CancelDocument
 from gridpact.community.actions.payments.bank import BookPayments, RecordCashPayment, WriteOff
 from gridpact.community.actions.payments.bank_files import CreateBankFiles
@@ -36,7 +36,7 @@ def billed(tmp_path_factory):
 @pytest.fixture
 def community(billed, tmp_path):
     move_clock(TODAY)
-    return Community(copytree(billed, tmp_path / "c"), author="script")
+    return AnsweringCommunity(copytree(billed, tmp_path / "c"), author="script")
 
 
 def read_open_cents(community):

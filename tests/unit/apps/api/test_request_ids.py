@@ -6,9 +6,9 @@ from shutil import copytree
 
 import pytest
 from tests.support.clock import move_clock
+from tests.support.questions import AnsweringCommunity
 from tests.support.sepa_office import TABLE, build_office, close_month
 
-from gridpact import Community
 from gridpact.apps.api.request_values import build_request
 from gridpact.community.actions.payments import bank
 from gridpact.community.actions.requests import Request
@@ -39,7 +39,7 @@ def test_an_id_is_recognised_after_its_action_has_gained_fields(
     billed, tmp_path, monkeypatch, is_old
 ):
     move_clock(TODAY)
-    community = Community(copytree(billed, tmp_path / "c"), author="script")
+    community = AnsweringCommunity(copytree(billed, tmp_path / "c"), author="script")
     with monkeypatch.context() as patch:
         if is_old:
             patch.setattr(Request, "fingerprint", STORED_BY_0_7)

@@ -2,8 +2,10 @@
 
 import io
 import json
+import re
 import subprocess
 import sys
+from collections.abc import Iterable
 from contextlib import ExitStack, chdir, redirect_stderr, redirect_stdout
 from dataclasses import dataclass
 from functools import cache
@@ -61,6 +63,21 @@ class CommandResult:
 
 
 def call(*arguments: object, cwd: Path | None = None) -> CommandResult:
+    """Run `gridpact`, and give the answers that it prints if `--accept` names all their codes."""
+    done = call_once(*arguments, cwd=cwd)
+    answers = read_answers(arguments, done.err) if done.code == 2 else []
+    return call_once(*arguments, *answers, cwd=cwd) if answers else done
+
+
+def read_answers(arguments: Iterable[object], error: str) -> list[str]:
+    """Return the options that an error asks for, if the arguments accept each of their codes."""
+    named = set(re.findall(r"--accept[ =](\w+)(?: |$)", " ".join(map(str, arguments))))
+    asked = re.findall(r"--accept (\w+):(\w+)", error)
+    is_meant = named >= {code for code, _ in asked}
+    return [f"--accept={code}:{digest}" for code, digest in asked if is_meant]
+
+
+def call_once(*arguments: object, cwd: Path | None = None) -> CommandResult:
     """Run `gridpact` in this process: another one would load and set up everything again."""
     out, err = io.TextIOWrapper(io.BytesIO(), "utf-8"), io.TextIOWrapper(io.BytesIO(), "utf-8")
     before, code = sys.argv, 0

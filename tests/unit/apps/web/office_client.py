@@ -57,6 +57,12 @@ def press(client: TestClient, page: Response, text: str, /, **fields: str) -> Re
     return ended(client, client.post(unescape(action[1]), data=data))
 
 
+def import_anyway(client: TestClient, preview: Response) -> Response:
+    """Tick each doubt in the preview of an import, and import the readings."""
+    ticks = re.findall(r'type="checkbox" name="accepted-warnings" value="(.+?)"', preview.text)
+    return press(client, preview, "Import anyway", **{"accepted-warnings": " ".join(ticks)})
+
+
 def ended(client: TestClient, page: Response) -> Response:
     """Wait as browsers do, which load a page again when it says so."""
     while "refresh" in page.headers:

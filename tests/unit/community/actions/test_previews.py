@@ -102,7 +102,7 @@ class Books:
         """Apply an action, and return the plan that was shown."""
         session = open_session(self.folder, self.today)
         plan = make_plan(action, session)
-        apply_plan(action, plan, session, Request("python", "test"))
+        apply_plan(action, plan, session, Request("python", "test"), plan.answers)
         self.applied.add(type(action))
         return plan
 

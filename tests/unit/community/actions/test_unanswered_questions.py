@@ -1,12 +1,15 @@
-"""A question stops commands and Python, unless its code is accepted."""
+"""A question stops commands and Python, unless it is answered."""
 
 import json
+import re
 import shlex
+from dataclasses import replace
 from datetime import date
 from shutil import copytree
 
 import pytest
 from tests.support.clock import move_clock
+from tests.support.questions import AnsweringCommunity
 from tests.support.sepa_office import (
     ADA_IBAN,
     BEN_IBAN,
@@ -18,14 +21,20 @@ from tests.support.sepa_office import (
     edit_members,
 )
 from tests.support.trading_community import call, run
+from tests.support.web_forms import submit
+from tests.unit.apps.cli.small_run import call_once
+from tests.unit.apps.web.office_client import clicking, press
 
 from gridpact import Community
-from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
+from gridpact.community.actions.mail.news import SaveNews
 from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.monthly_run.approval import ApproveRun
+from gridpact.community.findings import Finding, Level
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
 from gridpact.core.errors import InputError
+from gridpact.core.text.translation import verbatim
 
 TODAY = date(2026, 8, 3)
 
@@ -59,13 +68,13 @@ def read_offered_command(text):
 
 @pytest.mark.parametrize(
     "options",
-    [(), ("--json",), ("--strict",), ("--accept", "all"), ("--accept", "unusual_amount")],
+    [(), ("--json",), ("--strict",), ("--accept", "all"), ("--accept", "shared_iban")],
 )
 @pytest.mark.parametrize("words", [("close", "2026-07"), ("run", "2026-07"), ("bank sepa",)])
 def test_a_script_stops_and_changes_nothing(office, words, options):
     edit_members(office, (BEN_IBAN, ADA_IBAN))
     before = read_state(office)
-    done = call("community", *words[0].split(), office.folder, *words[1:], *options)
+    done = call_once("community", *words[0].split(), office.folder, *words[1:], *options)
     assert done.code == 2
     assert "shared_iban" in done.err
     assert "same IBAN" in done.out + done.err
@@ -80,7 +89,7 @@ def test_the_error_gives_the_command_that_continues(office, options):
     assert batches_of(office)
 
 
-@pytest.mark.parametrize("accept", [(), ["unusual_amount"], ["all"], ["*"], "shared_iban", True])
+@pytest.mark.parametrize("accept", [(), ["shared_iban"], ["all"], ["*"], "shared_iban", True])
 def test_python_stops_and_changes_nothing(office, accept):
     edit_members(office, (BEN_IBAN, ADA_IBAN))
     before, community, action = read_state(office), Community(office.folder), ClosePeriod("2026-07")
@@ -100,7 +109,7 @@ def test_strict_passes_only_what_is_accepted_by_its_code(office):
 
 def test_a_lasting_question_is_accepted_once_and_returns_with_other_values(office):
     edit_members(office, (BEN_IBAN, ADA_IBAN))
-    Community(office.folder).apply(ClosePeriod("2026-07"), accept=["shared_iban"])
+    AnsweringCommunity(office.folder).apply(ClosePeriod("2026-07"), accept=["shared_iban"])
     assert list_open_codes(office) == []
     edit_members(office, (BEN_IBAN, ADA_IBAN), (SUN_IBAN, ADA_IBAN))
     assert call("community", "bank", "sepa", office.folder).code == 2
@@ -122,7 +131,7 @@ def test_a_lasting_question_that_the_action_raises_is_asked_once(office, tmp_pat
     assert [item.code for item in community.plan(ImportMembers(table)).questions] == [
         "column_doubtful"
     ]
-    community.apply(ImportMembers(table), accept=["column_doubtful"])
+    community.apply(ImportMembers(table), accept=community.plan(ImportMembers(table)).answers)
     assert list_open_codes(office) == []
     community.apply(ImportMembers(table))
     community.apply(ClosePeriod("2026-07"))
@@ -141,9 +150,51 @@ def test_a_question_about_bank_files_holds_only_those_files(office):
     assert len(batches_of(office)) > len(earlier)
 
 
-@pytest.mark.parametrize(("accept", "is_written"), [([], False), (["statement_needed"], True)])
-def test_a_run_writes_its_files_if_their_question_is_accepted(office, accept, is_written):
+@pytest.mark.parametrize("is_written", [False, True])
+def test_a_run_writes_its_files_if_their_question_is_answered(office, is_written):
     Run(office, 7, 3)
     earlier = batches_of(office)
-    report = Community(office.folder).apply(ApproveRun("2026-07"), accept=accept).result
+    community, action = Community(office.folder), ApproveRun("2026-07")
+    accept = community.plan(action).answers if is_written else ["statement_needed"]
+    report = community.apply(action, accept=accept).result
     assert ("files" not in report.undone, batches_of(office) != earlier) == (is_written,) * 2
+
+
+def add_questions(monkeypatch, kind):
+    """Let a kind of action ask the texts of the returned list, as a new check would."""
+    texts, plan = [], kind.plan
+
+    def ask(*arguments):
+        old = plan(*arguments)
+        new = (Finding("new_doubt", Level.CONFIRM, verbatim(text)) for text in texts)
+        return replace(old, findings=[*old.findings, *new])
+
+    monkeypatch.setattr(kind, "plan", ask)
+    return texts
+
+
+def test_a_new_question_stops_the_command_python_and_a_form_with_a_preview(office, monkeypatch):
+    texts, before = add_questions(monkeypatch, CancelDocument), read_state(office)
+    with clicking(office.folder, today=TODAY) as client:
+        texts.append("Is Ada away?")
+        page = client.get("/office/documents/2026-0001/cancel")
+        assert call_once("community", "cancel", office.folder, "2026-0001").code == 2
+        with pytest.raises(InputError):
+            Community(office.folder).apply(CancelDocument("2026-0001"))
+        for text in ("Is Ben away?", "Is Sun away?"):  # Each arises after its page was drawn.
+            texts.append(text)
+            page = press(client, page, re.findall(r">([^<]+)</button>", page.text)[-1])
+            assert all(text in page.text for text in texts)
+            assert read_state(office) == before
+        press(client, page, "Continue anyway")
+    assert read_state(office)[0] != before[0]
+
+
+def test_a_new_question_stops_a_form_without_a_preview(office, monkeypatch):
+    add_questions(monkeypatch, SaveNews).append("Is that news?")
+    before = read_state(office)
+    with clicking(office.folder, today=TODAY) as client:
+        page = client.post("/office/settings/news", data={"day": str(TODAY), "text": "Picnic"})
+        assert ('data-finding="new_doubt"' in page.text, read_state(office)) == (True, before)
+        assert "Picnic" in submit(client, page, "Continue anyway").text
+    assert Community(office.folder).list_history()[0].action == SaveNews.name

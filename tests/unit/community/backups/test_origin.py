@@ -5,7 +5,7 @@ from datetime import date
 
 import pytest
 from tests.support.copied_office import list_stop_codes
-from tests.support.questions import apply_after_stop
+from tests.support.questions import AnsweringCommunity, apply_after_stop
 from tests.support.sepa_office import build_office
 
 from gridpact import Community
@@ -30,7 +30,7 @@ def test_an_older_copy_issues_nothing_until_it_is_confirmed(folder, tmp_path, ac
     *earlier, action = actions
     for item in earlier:
         Community(folder).apply(item)
-    copy = Community(shutil.copytree(folder, tmp_path / "copy"))
+    copy = AnsweringCommunity(shutil.copytree(folder, tmp_path / "copy"))
     copy.apply(NEWS)
     Community(folder).apply(action)
     assert list_stop_codes(copy.apply, action) == {"restore_unconfirmed"}

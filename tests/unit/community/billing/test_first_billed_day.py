@@ -6,7 +6,7 @@ import pytest
 from tests.support import contract_market, trading_community
 from tests.support.clock import move_clock
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, join, new_office, take
-from tests.support.questions import apply_after_stop
+from tests.support.questions import AnsweringCommunity, apply_after_stop
 
 from gridpact import Community
 from gridpact.community.actions.billing.documents import ClosePeriod
@@ -99,7 +99,7 @@ def test_ada_owes_november_and_her_debt_and_ben_can_be_erased(tmp_path):
     office = new_office(tmp_path, TABLE)
     joining = {"text": "Joining fee", "per": "joining", "amount": {date(2026, 1, 1): 50}}
     office = edit_by_hand(office, **{f"fees__entry__{key}": joining[key] for key in joining})
-    community, key = Community(office.folder), unlock(office.folder / KEY)
+    community, key = AnsweringCommunity(office.folder), unlock(office.folder / KEY)
     take(office, write_readings(office, OCTOBER, {ADA: 5, SUN: 9, BEN: 1}))
     # Only Ben has readings of this day, so it can never be settled.
     take(office, write_readings(office, [date(2026, 10, 22)], {BEN: 1}))
@@ -107,7 +107,7 @@ def test_ada_owes_november_and_her_debt_and_ben_can_be_erased(tmp_path):
     save_day(office, FIRST)
     readings = ImportReadings([write_readings(office, NOVEMBER, {ADA: 5, SUN: 9})])
     november = community.apply(readings, accept=["silent_plant"])
-    assert [finding.code for finding in november.findings] == ["silent_plant"]
+    assert [finding.code for finding in november.findings] == ["silent_plant", "doubt_confirmed"]
     community.apply(SetOpeningBalances("Ada Moser;12.00", date(2026, 10, 31)))
     assert list_offered(office) == ["2026-12", "2026-11"]
     assert read_codes(community.plan, ClosePeriod("2026-10")) == {"period_before_start"}

@@ -63,7 +63,9 @@ def settled(tmp_path_factory, february):
     """Ada buys 8, 2, 6 and 4 kWh from 27 to 30 November at 1.20, and Sun sells them at 1.00."""
     home = tmp_path_factory.mktemp("settled")
     office = new_office(home, write_table())
-    office = edit_settings(office, METER_FEE, fee_per_month=5, shared=120, delivered=100)
+    office = edit_settings(
+        office, METER_FEE, fee_per_month=5, shared=120, delivered=100, retail=200
+    )
     suns = {27: 1, 28: 0.25, 29: 0.75, 30: 0.5}
     take(office, *(day_file(home, date(2026, 11, day), sun=sun) for day, sun in suns.items()))
     return office.folder

@@ -52,7 +52,9 @@ def bill_once(tmp_path_factory):
         path = folder / "community.toml"
         text = with_sender(path.read_text("utf-8"))
         path.write_text(text.replace("[sender]", '[sender]\nvat_id = "DE136695976"'), "utf-8")
-        office = edit_settings(Office.open(folder), vat=status, shared=150, delivered=100)
+        office = edit_settings(
+            Office.open(folder), vat=status, shared=150, delivered=100, retail=200
+        )
         join(office, write_table(status=producer))
         suns = zip(DAYS, (0.25, 1), strict=True)
         take(office, *(day_file(folder.parent, day, sun=sun) for day, sun in suns))

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, BEN, SUN, day_file, join, new_office, take
 from tests.support.ended_days import end_period
+from tests.support.questions import AnsweringCommunity
 from tests.support.tariff_settings import edit_settings
 
 from gridpact import Community
@@ -174,7 +175,7 @@ def test_a_replacement_adopts_no_edit_from_before_the_cancellation(
         reword(monkeypatch)
     rule = PriceRule(Office.open(folder))
     assert rule.choose(DAYS[1]) == rule.get_billed(DAYS[1])
-    Community(folder).apply(
+    AnsweringCommunity(folder).apply(
         ClosePeriod(NOVEMBER), accept=["setting_adopted", "setting_differs", "fee_without_members"]
     )
     replacement = issued_documents(Office.open(folder))[-1].document

@@ -13,13 +13,13 @@ from tests.support.contract_market import sign_contract
 from tests.support.erasure_cases import find_files
 from tests.support.monthly_run import open_session
 from tests.support.partner_copies import Partners
+from tests.support.questions import perform
 from tests.support.sepa_office import configure
 from tests.support.sharing_consortium import compare_readings, found_sharing
 from tests.support.trading_community import run
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.actions.billing.issuance.recovery import Recovery
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.readings.imports.importer import import_of

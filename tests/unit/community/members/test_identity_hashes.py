@@ -10,12 +10,12 @@ from tests.support.community_folder import ADA, BEN, SUN, day_file, join, new_of
 from tests.support.contract_market import sign_contract
 from tests.support.erasure_cases import find_files
 from tests.support.monthly_run import open_session
+from tests.support.questions import perform
 from tests.support.sharing_consortium import found_sharing
 from tests.support.trading_community import run
 
 from gridpact.community.actions.billing.accepted_timeline import record_timeline
 from gridpact.community.actions.corrections.timeline import SetFirstDay
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.succession.move import finish_move
 from gridpact.community.billing.issue_log import issued_documents

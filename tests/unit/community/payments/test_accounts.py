@@ -10,6 +10,7 @@ from msgspec import UNSET
 from tests.support.community_folder import day_file, statement, take
 from tests.support.document_rules import broken_rules
 from tests.support.folder_templates import copy_office
+from tests.support.questions import AnsweringCommunity
 from tests.support.sepa_office import (
     ADA_IBAN,
     SUN_IBAN,
@@ -329,7 +330,7 @@ def test_a_member_whose_debt_was_written_off_gets_no_refund_for_it(close_june):
 
 
 def set_opening(office, text, day=date(2026, 5, 31), accept=()):
-    Community(office.folder).apply(SetOpeningBalances(text, day), accept=accept)
+    AnsweringCommunity(office.folder).apply(SetOpeningBalances(text, day), accept=accept)
     return Office.open(office.folder)
 
 
@@ -459,7 +460,7 @@ def test_a_correction_names_the_documents_of_an_erased_member(close_june):
 
 def test_a_written_off_opening_balance_is_neither_changed_nor_paid_in_cash(close_june):
     office = close_june()
-    community, key = Community(office.folder), unlock(office.folder / KEY)
+    community, key = AnsweringCommunity(office.folder), unlock(office.folder / KEY)
     community.apply(SetOpeningBalances("Ben Kern;100", LATE), accept=["opening_after_invoice"])
     community.apply(WriteOff(["opening-m3"]), accept=["large_write_off"])
     before = account_items(office := Office.open(office.folder))

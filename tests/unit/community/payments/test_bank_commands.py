@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 
 import pytest
 from tests.support.clock import move_clock
+from tests.support.questions import invoke
 from typer.main import get_command
-from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.payments.balances import batches_of
@@ -48,8 +48,8 @@ def test_every_command_runs(june, tmp_path, options):
         first = next((batch.file for batch in batches_of(june) if batch.cents > 0), "")
         name, *arguments = shlex.split(step.format(first=first, statement=statement))
         words = ["community", "bank", name, str(june.folder), *arguments, *options]
-        result = CliRunner().invoke(app, words, catch_exceptions=False)
-        assert result.exit_code == 0, result.output
+        result = invoke(words)
+        assert result.exit_code == 0, (result.output, result.exception)
         assert json.loads(result.stdout) if options else result.stdout
     rows = tabulate_journal(read_records(june), 2026).rows
     assert len({str(row[9]) for row in rows if row[1] == "E6"}) == 2  # A reversal has its own text.

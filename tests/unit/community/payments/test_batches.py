@@ -8,12 +8,12 @@ from unittest.mock import patch
 import pytest
 from tests.support.community_folder import statement
 from tests.support.monthly_run import open_session
+from tests.support.questions import perform
 from tests.support.sepa_office import Run, book_entries, close_month
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
 from gridpact.community.actions.payments.bank import BookPayments, WriteOff
 from gridpact.community.actions.payments.bank_files import CreateBankFiles

@@ -1,6 +1,7 @@
 """`community bank` books each transaction once, asks when in doubt, and balances the books."""
 
 import json
+import re
 import shlex
 from collections import Counter
 from datetime import UTC, datetime
@@ -19,9 +20,8 @@ from tests.support.community_folder import (
     new_office,
     take,
 )
-from typer.testing import CliRunner
+from tests.support.questions import invoke
 
-from gridpact.apps.cli import app
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.actions.billing.issuance.close import close
@@ -98,7 +98,7 @@ class Treasurer:
         """Return the output of a command of `community bank`, or its error."""
         command, *rest = shlex.split(arguments)
         words = ["community", "bank", command, str(self.folder), *rest]
-        result = CliRunner().invoke(app, words)
+        result = invoke(words)
         return str(result.exception) if result.exit_code else result.output
 
     def count(self, arguments):
@@ -347,8 +347,8 @@ def test_a_restored_folder_writes_no_file_while_new_entries_are_unmatched(treasu
     assert restored.count("a.csv") == {"unmatched": 1}
     assert "does not know: E2. List them" in restored.bank("sepa")
     assert not list(restored.folder.glob("payments/*"))
-    assert "--accept file_maybe_sent" in restored.bank("ignore E2")
-    restored.bank("ignore E2 --accept file_maybe_sent")
+    (answer,) = re.findall(r"--accept file_maybe_sent:\w+", restored.bank("ignore E2"))
+    restored.bank(f"ignore E2 {answer}")
     assert "send to the bank" in restored.bank("sepa --accept restored")
     restored.bank("undo E2")
     assert "2 unmatched bank rows" in restored.bank("sepa")

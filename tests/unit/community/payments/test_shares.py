@@ -61,7 +61,7 @@ def template(tmp_path_factory):
     """Ada's 8 kWh of June cost 12.00 and 20 % VAT."""
     parent = tmp_path_factory.mktemp("shares")
     values = {"language": '"en"', "vat": '"standard"', "creditor_id": '"AT61ZZZ01234567890"'}
-    office = configure(new_office(parent, TABLE), shared=150, **values)
+    office = configure(new_office(parent, TABLE), shared=150, retail=200, **values)
     for day in (date(2026, 6, 30), date(2026, 7, 1)):
         take(office, day_file(parent, day, ben=True))
     return office.folder

@@ -4,6 +4,7 @@ from datetime import date
 
 import pytest
 from tests.support.monthly_run import open_session
+from tests.support.questions import perform
 from tests.support.sepa_office import (
     BEN_IBAN,
     NEW_IBAN,
@@ -14,7 +15,6 @@ from tests.support.sepa_office import (
     edit_members,
 )
 
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.payments.bookings import book
 from gridpact.community.actions.payments.unexecuted import MarkNotExecuted
 from gridpact.community.actions.requests import Request

@@ -7,7 +7,7 @@ from math import pi, sin
 import pytest
 from tests.support.community_folder import ADA, BEN, FIRST, KEY, SUN, TABLE, join, new_office
 from tests.support.folder_templates import copy_office
-from tests.support.questions import apply_after_stop, read_state
+from tests.support.questions import AnsweringCommunity, apply_after_stop, read_state
 
 from gridpact import Community
 from gridpact.community.actions.readings.imports.inbox import process_inbox
@@ -90,7 +90,9 @@ def test_an_import_settles_a_stored_question_about_gross_values(tmp_path, column
     with write_database(office.folder) as db:
         insert_answers(db, [Answer("full-feed-in:m1", "m1", f"{ADA} {SUN}", ASKED, "", FIRST)])
     assert [item.id for item in list_plain_questions(office)] == ["full-feed-in:m1"]
-    Community(office.folder).apply(ImportReadings([write(tmp_path, columns)]), accept=accept)
+    AnsweringCommunity(office.folder).apply(
+        ImportReadings([write(tmp_path, columns)]), accept=accept
+    )
     assert list_plain_questions(Office.open(office.folder)) == []
 
 

@@ -15,6 +15,7 @@ from tests.support.community_folder import (
     take,
 )
 from tests.support.document_cases import MEMBER
+from tests.support.questions import perform
 from tests.support.tariff_settings import close_period, edit_settings
 
 from gridpact.community.actions.billing.documents import ClosePeriod
@@ -22,7 +23,6 @@ from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.actions.billing.issuance.member_documents import documents_of
 from gridpact.community.actions.corrections.differences import AnswerDifferences
 from gridpact.community.actions.corrections.timeline import SetFirstDay
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.members.edits import EditMember, ImportMembers
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session

@@ -6,6 +6,7 @@ from datetime import UTC, date, datetime
 import pytest
 from tests.support.community_folder import ADA, BOOKED, FIRST, SUN, day_file, join, take
 from tests.support.ended_days import end_period
+from tests.support.questions import perform
 from tests.support.tariff_settings import close_period, edit_settings, time_table
 from typer.testing import CliRunner
 
@@ -15,7 +16,6 @@ from gridpact.community.actions.billing.accepted_timeline import record_timeline
 from gridpact.community.actions.billing.issuance.close import preview
 from gridpact.community.actions.corrections.differences import AnswerDifferences
 from gridpact.community.actions.corrections.timeline import SetFirstDay
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.settings.settings_file import parse_settings
 from gridpact.community.actions.types import Session

@@ -12,6 +12,7 @@ import pytest
 from pypdf import PdfReader
 from tests.support import trading_invoices
 from tests.support.community_folder import ADA, BEN, day_file, join, new_office, take
+from tests.support.questions import AnsweringCommunity
 from tests.support.sales_market import market
 from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.cli.small_run import call
@@ -176,7 +177,7 @@ def test_every_front_end_shows_the_same_summary(mode, request, tmp_path):
 
 def test_fees_and_manual_rows_count_but_balances_and_write_offs_do_not(books):
     assert list_savings(books.folder) == [ADA_SAVES - 500, SUN_SAVES - 500]
-    Community(books.folder).apply(
+    AnsweringCommunity(books.folder).apply(
         SetOpeningBalances("Ada;10", PAID), accept=["opening_after_invoice"]
     )
     books.apply(RecordCashPayment("2027-0001", 600, PAID))

@@ -18,7 +18,7 @@ from tests.support.community_folder import (
     take,
 )
 from tests.support.front_ends import open_front_end
-from tests.support.questions import apply_as_person
+from tests.support.questions import AnsweringCommunity, apply_as_person
 from tests.support.tariff_settings import close_period, edit_settings
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, press
@@ -252,7 +252,7 @@ def test_an_answer_about_plant_sizes_covers_its_members_and_no_others(tmp_path):
 def test_a_suppliers_duties_are_reported_at_each_close_until_they_are_answered(office):
     month(office)
     path = day_file(office.folder.parent, FIRST, sun=40)
-    Community(office.folder).apply(
+    AnsweringCommunity(office.folder).apply(
         ImportReadings([path], settings={"unit": "kwh"}),
         accept=["unusual_amount", "constant_factor"],
     )

@@ -4,6 +4,7 @@ import os
 import shlex
 import sys
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -31,7 +32,7 @@ Strict = Annotated[
 ]
 Accept = Annotated[
     list[str] | None,
-    typer.Option(metavar="CODE", help="Continue despite the questions that have this code."),
+    typer.Option(metavar="ANSWER", help="Answer to a question, as the stopped command prints it."),
 ]
 
 
@@ -117,12 +118,14 @@ class Runner:
         self.check_strict(plan)
         can_ask = sys.stdin.isatty() and sys.stderr.isatty() and not self._quiet
         # Only a person who is asked releases files that the copy lacks.
-        if not can_ask or UNCONFIRMED in self.session.accepted:
+        accepted = self.session.accepted
+        if not can_ask or any(answer.startswith(UNCONFIRMED) for answer in accepted):
             execution.require_released(action, self.office.folder, plan.findings)
-        if questions := execution.list_unanswered(plan, self.session):
+        if unanswered := execution.list_unanswered(action, plan, accepted):
             if not can_ask:
-                remedy = f"continue with the command below.\n  {self._repeat_command(questions)}"
-                raise execution.build_unanswered_stop(questions if self._quiet else [], remedy)
+                remedy = f"continue with the command below.\n  {self._repeat_command(unanswered)}"
+                questions = chain(*unanswered.values()) if self._quiet else ()
+                raise execution.build_unanswered_stop(questions, remedy)
             if not typer.confirm("Continue despite the warnings?", err=True):
                 raise InputError([Problem(self._name, "cancelled; nothing was written")])
         if plan.needs_key:
@@ -130,18 +133,17 @@ class Runner:
         request = requests.Request("command", requests.get_system_user())
         self._has_applied = True
         with progress_bar(str(action.title).lower(), quiet=self._quiet) as self.session.progress:
-            outcome = execution.apply_plan(action, plan, self.session, request)
+            outcome = execution.apply_plan(action, plan, self.session, request, unanswered)
         if can_ask or self._strict:
             return self._hold_back(action, outcome)
         execution.require_released(action, self.office.folder, outcome.findings)
         return outcome
 
-    def _repeat_command(self, questions: Iterable[Finding]) -> str:
-        """Return the command line of this command, extended to accept the questions."""
+    def _repeat_command(self, answers: Iterable[str]) -> str:
+        """Return the command line of this command, extended by some answers."""
         words = list(self._command.meta[TYPED_WORDS])
         end = words.index("--") if "--" in words else len(words)
-        codes = dict.fromkeys(finding.code for finding in questions)
-        words[end:end] = (word for code in codes for word in ("--accept", code))
+        words[end:end] = (word for answer in answers for word in ("--accept", answer))
         return f"{self._command.command_path} {shlex.join(words)}"
 
     def _hold_back[Preview, Result](
@@ -170,7 +172,9 @@ class Runner:
             )
             raise build_stop(UNCONFIRMED, [Problem(self._name, text), Problem("", held.message)])
         request = requests.Request("command", requests.get_system_user())
-        execution.perform(ReleaseFiles(), self.session, request)
+        execution.perform(
+            ReleaseFiles(), self.session, request, confirmed=[ReleaseFiles.confirmation]
+        )
         released = action.check_released_files(self.office, outcome.result)
         return replace(outcome, findings=others + [item for item in released if item not in others])
 

@@ -7,11 +7,14 @@ from typing import TYPE_CHECKING
 from litestar.response import Redirect
 
 from gridpact.apps.web.data.jobs import Job, JobResult, Work
+from gridpact.apps.web.framework.confirmation import UnconfirmedError
+from gridpact.apps.web.framework.forms import get_form
 from gridpact.apps.web.framework.rendering import redirect
 from gridpact.apps.web.framework.request_context import SESSION, SUBMISSION, WebRequest, get_context
 from gridpact.apps.web.framework.submissions import name_author
 from gridpact.community.actions import execution, requests
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Progress, Session
+from gridpact.community.findings import Level, select_unanswered
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, join_messages
 
@@ -40,22 +43,52 @@ def open_session(
     )
 
 
+def apply_plan[Preview, Result](
+    request: WebRequest,
+    action: Action[Preview, Result],
+    plan: Plan[Preview],
+    session: Session,
+    *,
+    author: str = "",
+    back: str = "",
+    strict: bool = False,
+) -> ActionOutcome[Result]:
+    """Apply a plan with the form's answers, or raise UnconfirmedError if they leave a question.
+
+    Args:
+        author: the author of a request that has no session.
+        back: the page to which a user returns who does not confirm. Default: the form's.
+        strict: whether warnings need a confirmation too, because the form has no preview.
+    """
+    answers = get_form(request).answers
+    shown = [f for f in plan.findings if f.level is not Level.NOTE and f not in plan.deferred]
+    is_unseen = strict and select_unanswered(shown, answers)
+    if is_unseen or execution.list_unanswered(action, plan, answers):
+        raise UnconfirmedError(request, action.title, shown, back)
+    return execution.apply_plan(action, plan, session, identify_request(request, author), answers)
+
+
 def perform[Preview, Result](
     request: WebRequest,
     action: Action[Preview, Result],
     seen: str = "",
     progress: Progress = lambda *_: None,
     author: str = "",
+    *,
+    back: str = "",
+    strict: bool = False,
 ) -> ActionOutcome[Result]:
-    """Plan and apply an action under the write lock.
+    """Plan and apply an action under the write lock; see `apply_plan`.
 
     Args:
         seen: the digest of the plan that the form's page has shown.
-        author: the author of a request that has no session.
     """
     with get_context(request).community.jobs.open_locked() as office:
         session = open_session(request, office, progress)
-        outcome = execution.perform(action, session, identify_request(request, author), seen)
+        plan = execution.make_plan(action, session, seen)
+        outcome = apply_plan(
+            request, action, plan, session, author=author, back=back, strict=strict
+        )
     if any(finding.code == "ledger_behind" for finding in outcome.findings):
         # Most forms confirm their result with the summary alone.
         note = Message("The ledger cannot commit now, and follows with the next booking.")
@@ -72,7 +105,7 @@ def apply_fresh_plan[Preview, Result](
         session = open_session(request, office)
         if community.read() is not snapshot:
             plan = execution.make_plan(action, session)
-        return execution.apply_plan(action, plan, session, identify_request(request))
+        return apply_plan(request, action, plan, session)
 
 
 def report[Result](outcome: ActionOutcome[Result], path: str = "") -> JobResult:
@@ -86,6 +119,8 @@ def start[Preview, Result](
     back: str,
     seen: str = "",
     present: Callable[[ActionOutcome[Result]], JobResult] = report,
+    *,
+    strict: bool = False,
 ) -> Redirect:
     """Queue an action, and redirect to its progress page."""
     get_context(request).community.jobs.require_key()
@@ -93,7 +128,9 @@ def start[Preview, Result](
         request,
         action.title,
         back,
-        lambda progress: present(perform(request, action, seen, progress)),
+        lambda progress: present(
+            perform(request, action, seen, progress, back=back, strict=strict)
+        ),
     )
 
 

@@ -14,6 +14,8 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.node.client.outages import OUTAGE_CODES
 
+ANSWERS = "accepted-warnings"
+"""The field with the answers to the findings that a form's page has shown."""
 PREVIEW_UPDATED = Message("The preview now has your change. Check it, and confirm again.")
 _REQUIRED = Message("Fill in this field.")
 _NUMBER = re.compile(r"-?([0-9]{1,12}([.,][0-9]{0,12})?|[.,][0-9]{1,12})")
@@ -35,6 +37,7 @@ class Form:
     """Errors that belong to no field."""
     selections: dict[str, list[str]] = field(default_factory=dict)
     """All submitted values by name, for groups of checkboxes."""
+    answers: list[str] = field(default_factory=list)
 
     @property
     def is_valid(self) -> bool:
@@ -139,7 +142,9 @@ def build_form(fields: Iterable[tuple[str, object]]) -> Form:
     """Collect the text fields of a request body, without its files."""
     form = Form()
     for name, value in fields:
-        if isinstance(value, str):
+        if isinstance(value, str) and name == ANSWERS:
+            form.answers += value.split()
+        elif isinstance(value, str):
             form.values[name] = value
             form.selections.setdefault(name, []).append(value)
     return form

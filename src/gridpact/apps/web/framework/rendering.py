@@ -18,7 +18,7 @@ from gridpact.apps.web.framework.request_context import (
     WebRequest,
     get_context,
 )
-from gridpact.apps.web.framework.submissions import SECTIONS, add_request_ids
+from gridpact.apps.web.framework.submissions import SECTIONS, add_hidden_fields
 from gridpact.apps.web.framework.templating import build_environment
 from gridpact.apps.web.framework.toasts import Toast
 from gridpact.core.text.translation import Message
@@ -62,7 +62,7 @@ def render(
         text = _restore_draft(request, text)
     if context.role is Role.CASH_AUDITOR:
         text = remove_closed_controls(text, request)
-    text = add_request_ids(text, context.path) if context.account else text
+    text = add_hidden_fields(text, context.path) if context.account else text
     return Response(text, media_type=MediaType.HTML, status_code=status)
 
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from secrets import token_urlsafe
 from typing import TYPE_CHECKING
 
+from gridpact.apps.web.framework.forms import ANSWERS
 from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.community.actions.requests import Request
 
@@ -26,14 +27,16 @@ SECTIONS = re.compile(r"/(office|me|network)(/|#|\?|$)")
 """The paths that change a community. Forms that sign in or out must always be executed."""
 
 
-def add_request_ids(page: str, path: str) -> str:
-    """Add a hidden field with a new id to each form of a page that changes the community."""
+def add_hidden_fields(page: str, path: str) -> str:
+    """Give each form that changes the community a new id, and the answers to the findings shown."""
+    shown = " ".join(re.findall(r' data-answers="([^"]+)"', page))
+    answers = f'<input type="hidden" name="{ANSWERS}" value="{shown}">' if shown else ""
 
     def add(tag: re.Match[str]) -> str:
         action = re.search(r' action="([^"]*)"', tag[0])
         if not SECTIONS.match(action[1] if action else path):
             return tag[0]
-        return f'{tag[0]}<input type="hidden" name="{FIELD}" value="{token_urlsafe(16)}">'
+        return f'{tag[0]}<input type="hidden" name="{FIELD}" value="{token_urlsafe(16)}">{answers}'
 
     return _FORM_TAG.sub(add, page)  # Users' text is escaped, so it contains no tag.
 

@@ -11,6 +11,7 @@ from gridpact.apps.web.assets import THEME_COLOUR, asset_address
 from gridpact.apps.web.framework.tables import label_cells
 from gridpact.apps.web.reasons import reason
 from gridpact.apps.web.words import LANGUAGES, Words
+from gridpact.community.findings import name_answers
 from gridpact.core.errors import Problem
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import (
@@ -53,6 +54,7 @@ def build_environment(words: Words) -> Environment:
         "date": translator.format_date,
         "month": translator.format_month,
         "time": translator.format_time,
+        "answers": name_answers,
         "label_cells": label_cells,
         "reason": partial(reason, words),
     }

@@ -4,7 +4,6 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.apps.web.framework.actions import perform
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
@@ -114,11 +113,7 @@ def submit_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
             return None
         if action is None:
             return redirect(request, back, Message("Nothing was changed."))
-        if action.plan(context.community.read().office, context.today).questions and (
-            question := ask_about_warnings(request, action, request.url.path)
-        ):
-            return question
-        summary = perform(request, action).summary
+        summary = perform(request, action, back=request.url.path).summary
     except InputError as error:
         if "remove" in form.values:  # The page must not come back with empty prices.
             shown = _build_form(context, person)

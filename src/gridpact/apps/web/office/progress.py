@@ -6,6 +6,7 @@ from litestar import Response, get
 from litestar.params import FromQuery
 
 from gridpact.apps.web.framework.actions import JOB_PATH
+from gridpact.apps.web.framework.confirmation import UnconfirmedError, ask_for_confirmation
 from gridpact.apps.web.framework.errors import list_problems
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import SESSION, WebRequest, get_context
@@ -27,7 +28,8 @@ def show_job(
 ) -> Response[Any]:
     """Show a job's progress, then its warnings or errors, or return with a toast."""
     jobs = get_context(request).community.jobs
-    job = jobs.find(key, request.cookies.get(SESSION, ""))
+    owner = request.cookies.get(SESSION, "")
+    job = jobs.find(key, owner)
     if job is None:
         return redirect(request, "/office")
     has_ended, next_path = job.ended.wait(LATER_S if later else FIRST_S), job.back
@@ -35,6 +37,9 @@ def show_job(
         next_path = job.result.path or job.back
         if not (job.result.warnings or job.result.findings):
             return redirect(request, next_path, job.result.summary, job.result.undo)
+    # The page repeats the form's fields, which may include a password.
+    if isinstance(job.error, UnconfirmedError) and job.owner == owner:
+        return ask_for_confirmation(request, job.error)
     problems = [Problem("", _BUG)] if job.error is None else list_problems(job.error)
     response = render(
         request,

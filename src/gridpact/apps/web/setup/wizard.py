@@ -26,7 +26,7 @@ from gridpact.community.office import KEY
 from gridpact.community.settings import CONTRACTS, PROFILE_FILE, Settings, example
 from gridpact.community.trading.terms import KEYS as TERMS
 from gridpact.community.trading.terms import check_low_prices
-from gridpact.community.views.billing.price_change_questions import ask_about_low_prices
+from gridpact.community.views.billing.price_change_questions import ask_about_prices
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 from gridpact.markets.sharing.rules import KEYS
@@ -138,7 +138,7 @@ class Wizard:
         settings = self._parse_settings(answers)
         if answers["model"] == TRADING:
             return list(check_low_prices(preview_terms(_build_founding(answers), settings)))
-        return [question.finding for question in ask_about_low_prices(settings)]
+        return [question.finding for question in ask_about_prices(settings)]
 
     def create(self, translator: Translator) -> SetupResult:
         """Create the folder, with the office's account, in one atomic step."""

@@ -48,6 +48,7 @@ class ReleaseFiles(Action[list[Path], int]):
     """Let the invoices, SEPA files and exports that are not copied yet leave the office."""
 
     name = "release-files"
+    confirmation = "double_debit_risk"
     title = Message("Sending files without a copy")
 
     def plan(self, office: Office, today: date) -> Plan[list[Path]]:
@@ -110,6 +111,7 @@ class ReplaceCopy(Action[None, None]):
     """Copy this folder's records, although the copy has diverged or issued files have changed."""
 
     name = "replace-copy"
+    confirmation = "copy_discarded"
     title = Message("Replacing the copy")
     waits_for_copy = True
 

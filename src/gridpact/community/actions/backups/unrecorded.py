@@ -76,6 +76,7 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
     """The ids of entries that the office has issued, even if nothing has their hash."""
     issue_date: date | None = None
     name = "recover"
+    confirmation = "entry_accepted"
     finishes_first = True
     title = Message("Recovering documents")
 
@@ -171,6 +172,7 @@ class ReverseEntries(Action[list[UnrecordedEntry], int]):
 
     ids: Sequence[str] = ()
     name = "reverse"
+    confirmation = "entry_reversed"
     finishes_first = True
     title = Message("Reversing entries of the ledger")
 

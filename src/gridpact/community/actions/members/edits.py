@@ -240,6 +240,7 @@ class EraseMember(Action[Person, Erasure]):
 
     member: str
     name = "forget"
+    confirmation = "erasure_final"
     waits_for_copy = True
     title = Message("Erasing a member")
 

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.monthly_run.steps import Report, hash_finding, take_steps
 from gridpact.community.actions.payments.bank_files import check_unmatched_entries
+from gridpact.community.actions.readings.imports.checks import recall_doubts
 from gridpact.community.actions.types import (
     Action,
     ActionOutcome,
@@ -103,7 +104,7 @@ class ApproveRun(Action[Proposal, Report]):
             *check_manual_payouts(office, earlier),
         ]
         balance = check_balance(office, self.period, closing.preview)
-        findings = [*closing.findings, *balance, *about_bank]
+        findings = [*closing.findings, *balance, *about_bank, *recall_doubts(office, self.period)]
         # After a restore, the members may have the documents too.
         deferred = [*closing.deferred, *(item for item in about_bank if item.code != "restored")]
         digest = compute_digest([closing.digest, earlier, [*map(hash_finding, findings)]])

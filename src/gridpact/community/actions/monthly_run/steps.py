@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from gridpact.community.actions.backups.schedule import read_schedule, run_backup
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing.documents import ClosePeriod, SendDocuments, hash_documents
-from gridpact.community.actions.execution import apply_plan, make_plan, perform
+from gridpact.community.actions.execution import apply_plan, make_plan
 from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import ActionOutcome, Plan, Session, compute_digest
@@ -23,10 +23,19 @@ from gridpact.community.billing.issue_log import read_closed_bills
 from gridpact.community.billing.run_log import Run, Step, save_run
 from gridpact.community.database.requests import select_requests
 from gridpact.community.demo_guard import is_demo
-from gridpact.community.findings import Finding, Level, build_stop, list_findings, list_stops
+from gridpact.community.findings import (
+    Finding,
+    Level,
+    build_stop,
+    list_findings,
+    list_stops,
+    name_answers,
+    select_unanswered,
+)
 from gridpact.community.payments.balances import list_items
 from gridpact.community.payments.orders import add_sepa_command
 from gridpact.community.views.backups.office_copy import UNCONFIRMED, check_target
+from gridpact.community.views.billing.monthly_run import BANK_CODES
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.text.translation import Message, join_names
 from gridpact.node.client.outages import OUTAGE_CODES
@@ -119,13 +128,22 @@ def _issue(session: Session, run: Run, closing: Plan[list[ClosedBill]] | None) -
             closing = closing or make_plan(action, session)
             drafts = [document for bill in closing.preview for document in bill.documents]
             _require_approved(run, drafts)
-            apply_plan(action, closing, session, _identify(run, "issue"))
+            # A question that has come up since the approval ends the run.
+            shown = (
+                item
+                for item in closing.questions
+                if hash_finding(item) in run.confirmed or item.code in BANK_CODES
+            )
+            apply_plan(action, closing, session, _identify(run, "issue"), name_answers(shown))
         else:
             issued = _list_documents(office, run)
             _require_approved(run, [item for item in issued if item.number in run.numbers])
             # After a cancellation, which completes the period too, closing would replace it.
             if len(issued) == len(run.numbers):
-                perform(action, session, _identify(run, "issue"))
+                rest = make_plan(
+                    action, session
+                )  # The numbers are taken, so nothing is left to ask.
+                apply_plan(action, rest, session, _identify(run, "issue"), rest.answers)
     except GridpactError as error:
         is_begun = any(item.number in run.numbers for item in _list_documents(office, run))
         codes = {finding.code for finding in _list_errors(error)}
@@ -170,14 +188,14 @@ def _write_files(session: Session, run: Run) -> _Result:
                 numbers=join_names([item.valid_number for item in list_items(office, unapproved)]),
             )
             findings.append(Finding("payments_not_approved", Level.CONFIRM, text))
-        questions = (item.code for item in findings if item.level is Level.CONFIRM)
-        if any(code not in session.accepted for code in questions):
+        questions = (item for item in findings if item.level is Level.CONFIRM)
+        if select_unanswered(questions, session.accepted):
             text = Message("No bank file was written. Check the findings, then create the files.")
             # That command asks every question again, but knows nothing of the approval.
-            text = add_sepa_command(office, text, [item.code for item in plan.questions])
+            text = add_sepa_command(office, text, plan.answers)
             return False, [*findings, Finding("files_wait", Level.WARNING, text)]
     # Without new batches, this still completes the record of a file that a crash interrupted.
-    outcome = apply_plan(action, plan, session, _identify(run, "files"))
+    outcome = apply_plan(action, plan, session, _identify(run, "files"), plan.answers)
     return True, [*findings, *outcome.findings]
 
 

@@ -217,6 +217,7 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
 
     invoices: Sequence[str]
     name = "write-off"
+    confirmation = "large_write_off"
     outdated = OUTDATED
 
     @property

@@ -187,6 +187,7 @@ class WithdrawBankFile(Action[None, Withdrawal]):
 
     file: str
     name = "withdraw-file"
+    confirmation = "file_maybe_sent"
     needs_key = False
     title = Message("Withdrawing a bank file")
 

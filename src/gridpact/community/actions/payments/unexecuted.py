@@ -34,6 +34,7 @@ class MarkNotExecuted(Action[SentPayment, list[tuple[str, str]]]):
     file: str = ""
     """The name of the SEPA file, which is needed only if several have an unbooked payment."""
     name = "not-executed"
+    confirmation = "not_executed"
     outdated = OUTDATED
 
     @property

@@ -6,7 +6,7 @@ from datetime import date
 from pathlib import Path
 
 from gridpact.community.actions.billing.changed_amounts import note_further_corrections
-from gridpact.community.actions.readings.imports.checks import check_import
+from gridpact.community.actions.readings.imports.checks import check_import, note_doubts
 from gridpact.community.actions.readings.imports.eda_answers import read_answers
 from gridpact.community.actions.readings.imports.gap_filling import GapFilling, plan_gap_filling
 from gridpact.community.actions.readings.imports.importer import (
@@ -89,7 +89,7 @@ class ImportReadings(Action[Import, list[Path]]):
                 count=len(preview.intensities.days),
             )
             summary = join_messages(" ", summary if preview.span else "", signed)
-        return ActionOutcome(keep_findings(session.office, preview), summary)
+        return ActionOutcome(keep_findings(session.office, preview), summary, note_doubts(preview))
 
 
 @dataclass(frozen=True)

@@ -16,6 +16,7 @@ from gridpact.community.tariffs.plausibility import check_size, check_start
 from gridpact.community.tariffs.prices import GRID_KEYS, GRID_SUBJECTS, cents_text, steps_of
 from gridpact.community.value_checks import ask_about_cents
 from gridpact.core.text.translation import Message, verbatim
+from gridpact.core.units import MICRO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -35,13 +36,15 @@ _COMPARISON = {
     "feed_in": Message("Feed-in tariff"),
 }
 _FEES = ("fees.", "prices.fee_per_month")
+RETAIL_FACTOR = 3
+"""Multiple of the suppliers' price from which a price is doubted. A slipped digit gives ten."""
 
 
 def ask_about_price_changes(office: Office) -> Iterator[Question]:
     """Yield a question for each implausible change that no invoice has applied yet."""
     unbilled = max(first_unbilled_day(office), office.settings.first_billed_day or date.min)
     today = clock.today(office)
-    yield from ask_about_low_prices(office.settings, unbilled)
+    yield from ask_about_prices(office.settings, unbilled)
     for key, subject, steps in _list_amounts(office.settings):
         if not isinstance(steps, dict):
             continue  # The timeline asks about a changed value without a date, and shows both.
@@ -52,7 +55,11 @@ def ask_about_price_changes(office: Office) -> Iterator[Question]:
             new = Decimal(f"{steps[day]:.10g}")
             if day >= unbilled:
                 is_ending = not new and _can_end(key)
-                for finding in () if is_ending else check_size(subject, day, new, old):
+                # The doubt about the old price is reason enough to change it.
+                is_repair = not key.startswith(_FEES) and _check_price(
+                    office.settings, subject, round(old * MICRO_PER_CENT)
+                )
+                for finding in () if is_ending or is_repair else check_size(subject, day, new, old):
                     yield Question(f"change:{key}:{day}", finding, f"{old} {new}", first_day=day)
                 # If an earlier year was meant, the very next documents are wrong.
                 for finding in check_start(subject, day, today, previous_day):
@@ -79,8 +86,8 @@ def _ask_about_order(
             yield Question(f"order:{key}:{day}", Finding("unused_price", Level.CONFIRM, text))
 
 
-def ask_about_low_prices(settings: Settings, first_day: date = date.min) -> Iterator[Question]:
-    """Yield a question for each price of energy below one cent that applies from a day on."""
+def ask_about_prices(settings: Settings, first_day: date = date.min) -> Iterator[Question]:
+    """Yield a question for each implausible price of energy that applies from a day on."""
     amounts = (item for item in _list_amounts(settings) if not item[0].startswith(_FEES))
     comparison = (
         (f"prices.{name}", subject, getattr(settings.prices, name))
@@ -96,8 +103,23 @@ def ask_about_low_prices(settings: Settings, first_day: date = date.min) -> Iter
             if end > first_day and settings.has_own_prices(max(day, first_day))
         }
         for micro in sorted(applied):
-            for finding in ask_about_cents(subject, micro):
+            for finding in _check_price(settings, subject, micro):
                 yield Question(f"cents:{key}:{cents_text(micro)}", finding)
+
+
+def _check_price(settings: Settings, subject: Message, micro: int) -> list[Finding]:
+    """Ask about a price below one cent, or far above what members' own suppliers charge."""
+    retail = max(price for _, price in steps_of(settings.prices.retail))
+    if not MICRO_PER_CENT <= retail < micro / RETAIL_FACTOR:
+        return ask_about_cents(subject, micro)
+    text = Message(
+        "{subject}: {price} cents per kWh is far above the {retail} cents at members' own "
+        "suppliers. Check it for a typing mistake.",
+        subject=subject,
+        price=Decimal(cents_text(micro)),
+        retail=Decimal(cents_text(retail)),
+    )
+    return [Finding("high_price", Level.CONFIRM, text)]
 
 
 def describe_new_amounts(settings: Settings, period: str) -> Iterator[Message]:

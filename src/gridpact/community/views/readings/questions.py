@@ -35,13 +35,14 @@ _NAMES: dict[str, Message] = {
 
 
 def ask_about_membership_gaps(office: Office, people: Sequence[Person]) -> Iterator[Question]:
-    """Yield a question for each gap between two memberships that has unbilled readings."""
+    """Yield a question for each gap after a membership that has unbilled readings."""
     unbilled = first_unbilled_day(office)
-    for gap in (gap for gap in find_membership_gaps(people) if gap.last_day >= unbilled):
+    for gap in find_membership_gaps(people, with_ends=True):
         start = max(gap.first_day, unbilled)
         point_id = ledger_point_id(office, gap.point)
         days = (day for day in office.entries.list_days("energy") if start <= day <= gap.last_day)
-        energies = (energy_of(office, p.id, day) for day in days for p in (gap.before, gap.after))
+        holders = [person.id for person in (gap.before, gap.after) if person]
+        energies = (energy_of(office, holder, day) for day in days for holder in holders)
         if any(
             item.point == point_id and any((*item.taken_wh, *item.given_wh))
             for energy in filter(None, energies)

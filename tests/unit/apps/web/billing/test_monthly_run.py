@@ -26,6 +26,7 @@ from tests.support.monthly_run import (
     open_session,
     poll,
 )
+from tests.support.questions import perform
 from tests.support.seller_invoices import make_market
 from tests.support.sepa_office import configure, edit_members
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
@@ -39,7 +40,6 @@ from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.schedule import SCHEDULE
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run import steps
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.questions import LeaveAsItIs

@@ -10,6 +10,7 @@ import pytest
 from lxml import html
 from tests.support import monthly_run as support
 from tests.support.monthly_run import AUGUST_3, JULY, JULY_3, JUNE, NUMBERS, open_session
+from tests.support.questions import perform
 from tests.support.seller_invoices import make_market
 from tests.unit.apps.web.office_client import clicking, press, words_of
 from typer.testing import CliRunner
@@ -22,7 +23,6 @@ from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
 from gridpact.community.actions.corrections.manual_rows import AddManualRow
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.payments.bank import RecordCashPayment
 from gridpact.community.actions.payments.bank_files import CreateBankFiles

@@ -4,12 +4,12 @@ from datetime import UTC, datetime
 
 import pytest
 from tests.support.community_folder import KEY, TODAY, set_email, unlock
+from tests.support.questions import perform
 from tests.unit.apps.web.launch.conftest import defer_recipients, list_marks, list_messages
 from tests.unit.apps.web.members.conftest import list_invalid_fields, submit
 from tests.unit.apps.web.office_client import ended
 
 from gridpact.apps.web.office.launch import circulars as pages
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.mail import circulars
 from gridpact.community.actions.members.erasure import forget
 from gridpact.community.actions.requests import Request

@@ -17,11 +17,11 @@ from tests.support.community_folder import (
     take,
     unlock,
 )
+from tests.support.questions import perform
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.community.actions.billing.issuance.close import close, end_days
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.members.edits import EraseMember
 from gridpact.community.actions.members.meter_names import NameMeters
 from gridpact.community.actions.requests import Request

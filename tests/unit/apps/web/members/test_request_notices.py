@@ -14,9 +14,9 @@ from tests.support.monthly_run import (
     poll,
     serve_mail,
 )
+from tests.support.questions import perform
 from tests.support.sepa_office import build_office
 
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.members.change_requests import RequestChange
 from gridpact.community.actions.requests import Request
 from gridpact.community.members.applications import store_application

@@ -9,6 +9,7 @@ import pytest
 from msgspec import UNSET
 from tests.support.community_folder import BEN, day_file, join, new_office, statement, take
 from tests.support.monthly_run import noon, open_session
+from tests.support.questions import perform
 from tests.support.sepa_office import BEN_IBAN, TABLE, close_month, configure
 from tests.unit.apps.web.office_client import clicking, press
 
@@ -17,10 +18,10 @@ from gridpact.apps.web.office.billing import tasks as billing
 from gridpact.apps.web.office.payments import tasks as payments
 from gridpact.community.actions.billing.issuance.issue import total_nano
 from gridpact.community.actions.billing.issuance.lost_documents import Sources
-from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, FetchBankFile
 from gridpact.community.actions.payments.bank import BookPayments
 from gridpact.community.actions.readings.meter_files import ImportReadings
+from gridpact.community.actions.requests import Request
 from gridpact.community.billing.issue_log import read_bills
 from gridpact.community.invoicing.labels import name_amount_due
 from gridpact.community.invoicing.pdf import page_of

@@ -4,6 +4,7 @@ from datetime import date, timedelta
 
 from tests.support.community_folder import KEY, unlock
 from tests.support.monthly_run import noon, open_session
+from tests.support.questions import perform
 from tests.support.sepa_office import ADA_IBAN, Run, configure, edit_members
 from tests.unit.apps.web.office_client import clicking
 from tests.unit.apps.web.payments.conftest import TODAY
@@ -11,7 +12,6 @@ from tests.unit.apps.web.payments.test_payment_pages import PATH, REMINDERS, fin
 from tests.unit.community.views.billing.test_checks import NEW_IBAN, load
 
 from gridpact.apps.web.office.payments.tasks import list_tasks
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.payments.bookings import book
 from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.actions.requests import Request

@@ -17,7 +17,14 @@ from tests.support.operator_messages import (
     sdat_e66,
 )
 from tests.unit.apps.cli.office.readings.test_import import ambiguous_file
-from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
+from tests.unit.apps.web.office_client import (
+    clicking,
+    ended,
+    import_anyway,
+    press,
+    send_files,
+    words_of,
+)
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.data import uploads
@@ -76,7 +83,7 @@ def test_a_day_may_be_uploaded_in_two_parts(own, office, tmp_path):
 def test_an_unusual_part_raises_a_question_before_it_is_estimated(own, office, tmp_path):
     path = day_file(tmp_path, DAY)
     path.write_text("\n".join(path.read_text().replace(";1,000", ";4,000").splitlines()[:-1]))
-    press(office, send_files(office, PATH, path), IMPORT)
+    import_anyway(office, send_files(office, PATH, path))
     preview = office.get(f"{PATH}/estimates?month=2026-12")
     assert 'data-finding="unusual_amount"' in preview.text
     press(office, preview, "Save estimates")
@@ -183,9 +190,11 @@ def test_an_ambiguous_file_offers_a_choice_that_is_remembered(own, office, tmp_p
     assert "Which interpretation is right?" in office.get(f"{page.url}?choice=9").text
     options = re.findall(r'(?s)<b>Consumption ([0-9.]+).*?href="([^"]*)"', page.text)
     [(_, in_wh), _] = sorted(options, key=lambda option: float(option[0]))
-    press(office, office.get(unescape(in_wh)), IMPORT)
+    import_anyway(office, office.get(unescape(in_wh)))
     assert consumption_wh(own) == 288
-    assert IMPORT in send_files(office, PATH, ambiguous_file(tmp_path, date(2026, 12, 3))).text
+    assert (
+        "Preview of" in send_files(office, PATH, ambiguous_file(tmp_path, date(2026, 12, 3))).text
+    )
     page = office.get(PATH)
     assert f"{ADA} · As in the member's data · Wh" in words_of(page)
     assert "confirmed-1" not in press(office, page, "Delete").text

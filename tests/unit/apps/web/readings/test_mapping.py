@@ -5,7 +5,7 @@ from datetime import date
 from html import unescape
 
 from tests.support.community_folder import ADA, SUN
-from tests.unit.apps.web.office_client import press, send_files, words_of
+from tests.unit.apps.web.office_client import import_anyway, press, send_files, words_of
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import Office
@@ -78,7 +78,7 @@ def test_names_in_a_meter_column_are_mapped(own, office, tmp_path):
     page = open_mapping(office, write_file(tmp_path, "a.csv", "time;x;kWh", *rows))
     page = submit(office, page, {"meter_column": "x", "meter-2": "*", "names_of": ""})
     assert "Now choose a meter for each name" in page.text
-    press(office, submit(office, page, {"name-0": ADA}), IMPORT)
+    import_anyway(office, submit(office, page, {"name-0": ADA}))  # The plant runs at night.
     assert (read_wh(own, "m1"), read_wh(own, "m2")) == (36_000, 12_000)
 
 

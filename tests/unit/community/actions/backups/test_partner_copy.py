@@ -17,6 +17,7 @@ from tests.support.erasure_cases import find_files
 from tests.support.monthly_run import open_session, serve_mail
 from tests.support.node_runs import advance, at, read_value
 from tests.support.partner_copies import TABLE, Partners, found_partners
+from tests.support.questions import perform
 from tests.support.sepa_office import ADA_IBAN, configure
 from tests.support.trading_community import admit, day, run
 from tests.unit.apps.cli.small_run import call
@@ -28,7 +29,6 @@ from gridpact.community.actions.backups import takeover
 from gridpact.community.actions.backups.copier import update_copy
 from gridpact.community.actions.backups.office_key import decrypt_with_recovery_code, replace_key
 from gridpact.community.actions.backups.records import is_record, stamp_records
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
 from gridpact.community.actions.payments.bank_files import CreateBankFiles
 from gridpact.community.actions.payments.reminders import SendReminders

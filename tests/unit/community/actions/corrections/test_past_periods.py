@@ -18,6 +18,7 @@ from tests.support.community_folder import (
     take,
 )
 from tests.support.ended_days import end_period
+from tests.support.questions import AnsweringCommunity
 from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 from tests.support.tariff_settings import edit_settings
 
@@ -64,7 +65,11 @@ class Books:
     """A community whose treasurer works on a day in February."""
 
     def __init__(self, folder):
-        self.folder, self.apply, self.plan = folder, Community(folder).apply, Community(folder).plan
+        self.folder, self.apply, self.plan = (
+            folder,
+            AnsweringCommunity(folder).apply,
+            Community(folder).plan,
+        )
 
     @property
     def office(self):

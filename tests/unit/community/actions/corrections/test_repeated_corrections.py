@@ -7,6 +7,7 @@ import pytest
 from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, SUN, day_file, new_office, take
 from tests.support.ended_days import end_days_until
+from tests.support.questions import AnsweringCommunity
 from tests.support.tariff_settings import edit_settings
 
 from gridpact import Community
@@ -67,7 +68,7 @@ def correct(folder, cents, price="shared", **vat):
 def add(folder, cents, text="Price", member="Ada", period=NOVEMBER, **options):
     """Add a row even if it is billed in addition, and return the findings that say so."""
     row = AddManualRow(member, cents, text, period, **options)
-    receipt = Community(folder).apply(row, accept=["correction_pending"])
+    receipt = AnsweringCommunity(folder).apply(row, accept=["correction_pending"])
     return [(finding.code, finding.level) for finding in receipt.findings]
 
 
@@ -184,7 +185,7 @@ def test_a_row_never_replaces_the_correction_of_an_open_day(open_folder):
     correct(open_folder, 10)
     assert add(open_folder, -16) == REPLACED
     other = AddManualRow("Ada", -16, "Other", NOVEMBER)
-    [finding] = Community(open_folder).apply(other, accept=["correction_pending"]).findings
+    [finding] = AnsweringCommunity(open_folder).apply(other, accept=["correction_pending"]).findings
     assert finding.message.parameters["amount"].amount_nano == -320_000_000
     assert close(open_folder) == [-48]
 

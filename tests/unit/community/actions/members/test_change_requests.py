@@ -7,10 +7,10 @@ from shutil import copytree
 import pytest
 from tests.support import contract_market, sepa_office, trading_invoices
 from tests.support.community_folder import KEY, join, set_email, unlock
+from tests.support.questions import perform
 from tests.support.sepa_office import ADA_IBAN, NEW_IBAN, Run
 
 from gridpact.community.actions.billing.documents import ClosePeriod
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.members import change_requests
 from gridpact.community.actions.members.change_requests import (
     DAILY_REQUESTS_MAX,

@@ -6,7 +6,7 @@ from typing import Any
 from litestar import Response
 
 from gridpact.apps.web.framework.actions import perform
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
+from gridpact.apps.web.framework.confirmation import UnconfirmedError
 from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.framework.rendering import redirect
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
@@ -69,7 +69,9 @@ def find_obstacle(context: RequestContext, reader: ContractReader) -> Message | 
     return None if context.community.jobs.can_write else _LOCKED
 
 
-def take_step(request: WebRequest, action: Action, author: str = "") -> SignedStep:
+def take_step(
+    request: WebRequest, action: Action, author: str = "", price: NewPrice | None = None
+) -> SignedStep:
     """Sign an action under the write lock; return the contract and the parties not notified.
 
     Raises:
@@ -81,8 +83,10 @@ def take_step(request: WebRequest, action: Action, author: str = "") -> SignedSt
     # The request's Host header is no substitute for a configured address: its sender chooses it.
     link = f"{address}{PATH}" if (address := request.app.state.address) else ""
     try:
-        return perform(request, SignContractStep(action, link), author=author).result
-    except NodeDownError:
+        return perform(
+            request, SignContractStep(action, link, price), author=author, back=PATH
+        ).result
+    except NodeDownError, UnconfirmedError:
         raise
     except GridpactError as error:
         places = {problem.where for problem in getattr(error, "problems", ())}
@@ -107,9 +111,7 @@ def submit(
     if not form.is_valid:
         return None
     try:
-        if question := ask_about_warnings(request, SignContractStep(action, price=price), PATH):
-            return question
-        contract, unreached = take_step(request, action)
+        contract, unreached = take_step(request, action, price=price)
     except InputError as error:
         for problem in error.problems:
             if problem.where in FIELDS and problem.where in form.values:

@@ -44,6 +44,11 @@ _REMEDIES = {
         Message("Review prices"),
         f"{_SETTINGS}/prices",
     ),
+    "high_price": (
+        Message("A price is far above the suppliers' price"),
+        Message("Review prices"),
+        f"{_SETTINGS}/prices",
+    ),
     "membership_gap": (
         Message("Readings belong to no member"),
         Message("Show members"),

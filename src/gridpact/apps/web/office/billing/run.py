@@ -81,17 +81,18 @@ def continue_run(request: WebRequest, name: FromPath[str]) -> Redirect:
 def fetch_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
     """Send a SEPA file, after creating it if the page has only previewed it."""
     _check_path(request, name)
-    values = get_form(request).values
+    values, answers = get_form(request).values, get_form(request).answers
     batch, seen = values.get("batch", ""), values.get("preview", "")
     # The form's own id is not logged, because a repeated form must get the file again.
     author = identify_request(request).author
     with get_context(request).community.jobs.open_locked() as office:
         session = open_session(request, office)
         if is_new := bool(seen) and find_bank_file(office, batch) is None:
-            perform(CreateBankFiles(), session, Request("web", author), seen)
+            perform(CreateBankFiles(), session, Request("web", author), seen, answers)
         # A file that is created now is current. Any other needs the warnings that were shown.
         shown = "" if is_new else values.get("findings") or hash_file_findings([])
-        path = perform(FetchBankFile(name, batch), session, Request("web", author), shown).result
+        action = FetchBankFile(name, batch)
+        path = perform(action, session, Request("web", author), shown, answers).result
         return download(locate_file(path).read_bytes(), path.name, "application/xml")
 
 

@@ -42,7 +42,8 @@ def show_entries(request: WebRequest) -> Response[str]:
 async def recover_documents(request: WebRequest) -> Response[Any]:
     """Recover the documents that have their entry's hash, or accept one entry."""
     fields, uploads = await request.form(), get_context(request).community.uploads
-    form, files = build_form(fields.multi_items()), {}
+    form = request.scope["state"]["form"] = build_form(fields.multi_items())
+    files = {}
     issue_date = form.read_date("date")
     if not form.is_valid:
         raise InputError([Problem("", Message("Enter a date such as 2027-01-31."))])

@@ -6,7 +6,6 @@ from litestar import Response, post
 from litestar.params import FromPath
 
 from gridpact.apps.web.framework.actions import start
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.request_context import WebRequest
 from gridpact.community.actions.corrections.past_periods import LockYear
 
@@ -25,4 +24,4 @@ def unlock_year(request: WebRequest, year: FromPath[int]) -> Response[Any]:
 
 def _start(request: WebRequest, action: LockYear) -> Response[Any]:
     back = f"/office/reports?year={action.year}"
-    return ask_about_warnings(request, action, back) or start(request, action, back)
+    return start(request, action, back, strict=True)

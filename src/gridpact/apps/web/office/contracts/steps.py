@@ -9,7 +9,6 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.apps.web.framework.actions import perform
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
@@ -156,9 +155,7 @@ def _record(
         return None
     action = SignContractStep(step, price=price)
     try:
-        if question := ask_about_warnings(request, action, PATH):
-            return question
-        after, unreached = perform(request, action).result
+        after, unreached = perform(request, action, back=PATH).result
     except InputError as error:
         form.add_problems(error, {name: name for name in form.values})
         return None

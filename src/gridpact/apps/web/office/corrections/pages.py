@@ -8,7 +8,6 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.framework.actions import finish, perform, start
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
@@ -153,11 +152,9 @@ def add_row(request: WebRequest) -> Response[Any]:
     )
     if form.is_valid:
         try:
-            if question := ask_about_warnings(request, action, CORRECTIONS):
-                return question
             context = get_context(request)
             findings = action.plan(context.community.read().office, context.today).findings
-            outcome = perform(request, action)
+            outcome = perform(request, action, back=CORRECTIONS, strict=True)
         except InputError as error:
             fields = {name: name for name in ("member", "amount", "text")}
             form.add_problems(error, fields | {"period": "row_period"})

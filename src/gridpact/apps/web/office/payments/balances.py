@@ -8,7 +8,6 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.apps.web.framework.actions import perform
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
@@ -75,9 +74,7 @@ def record_cash(request: WebRequest, reference: FromPath[str]) -> Response[Any]:
     seen = form.values.get("preview") or "none"
     if form.is_valid:
         try:
-            if question := ask_about_warnings(request, action, PATH, seen):
-                return question
-            outcome = perform(request, action, seen)
+            outcome = perform(request, action, seen, back=PATH, strict=True)
         except InputError as error:
             form.add_problems(error, {"amount": "amount"})
         else:

@@ -9,7 +9,6 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.framework.actions import perform
 from gridpact.apps.web.framework.addresses import own_path
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_finances
@@ -98,9 +97,7 @@ def save_category(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     if form.is_valid:
         try:
             action = CategorizeEntry(label, category)
-            if question := ask_about_warnings(request, action, f"{PATH}/entries/{label}"):
-                return question
-            message = perform(request, action).summary
+            message = perform(request, action, back=f"{PATH}/entries/{label}", strict=True).summary
         except InputError as error:
             form.add_problems(error)
         else:

@@ -7,7 +7,6 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.framework.actions import finish, perform
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import get_form
 from gridpact.apps.web.framework.rendering import render
 from gridpact.apps.web.framework.request_context import WebRequest, get_finances
@@ -59,9 +58,7 @@ def assign_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
             raise InputError([Problem("", Message("Select at least one invoice."))])
         # The command would move a booked entry, but this form was shown for an unmatched one.
         action = BookPayments(**_sort_decisions({label: target}), only_unmatched=True)
-        if question := ask_about_warnings(request, action, UNMATCHED):
-            return question
-        outcome = perform(request, action)
+        outcome = perform(request, action, back=UNMATCHED, strict=True)
     except InputError as error:
         form.add_problems(error)
         return render_entry(request, label, form)

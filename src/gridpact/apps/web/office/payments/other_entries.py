@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from litestar import Response, get, post
 
 from gridpact.apps.web.framework.actions import perform
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
@@ -49,9 +48,7 @@ def add_entry(request: WebRequest) -> Response[Any]:
     if form.is_valid:
         try:
             action = AddCashEntry(day, _SIGNS[kind] * cents, text, category)
-            if question := ask_about_warnings(request, action, f"{PATH}/cash"):
-                return question
-            outcome = perform(request, action)
+            outcome = perform(request, action, back=f"{PATH}/cash", strict=True)
         except InputError as error:
             form.add_problems(error)
         else:

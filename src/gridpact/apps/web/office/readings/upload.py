@@ -12,7 +12,7 @@ from litestar.response import Redirect
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.framework.actions import (
-    identify_request,
+    apply_plan,
     open_session,
     report,
     start_job,
@@ -26,7 +26,7 @@ from gridpact.apps.web.office.readings.options import CODE_FIELDS, list_options,
 from gridpact.apps.web.office.readings.overview import render_readings
 from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.office.table_page import select_page
-from gridpact.community.actions.execution import apply_plan, require_confirmed_digest
+from gridpact.community.actions.execution import require_confirmed_digest
 from gridpact.community.actions.readings.imports.statements import Resemblance, classify_file
 from gridpact.community.actions.readings.imports.types import Import
 from gridpact.community.actions.readings.meter_files import ImportReadings
@@ -159,7 +159,7 @@ def import_readings(request: WebRequest, key: FromPath[str]) -> Redirect:
             action, plan = upload.plan(office)
             require_confirmed_digest(action, plan, seen)
             session = open_session(request, office, progress)
-            outcome = apply_plan(action, plan, session, identify_request(request))
+            outcome = apply_plan(request, action, plan, session, back=upload.link())
         community.uploads.remove(key)
         days = plan.preview.days
         return report(outcome, f"{PATH}?month={days[-1]:%Y-%m}" if days else PATH)

@@ -9,7 +9,6 @@ from litestar import Response
 
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.framework.actions import start
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.framework.rendering import render
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
@@ -153,6 +152,4 @@ def begin_saving(
     guard_bank_accounts(
         request, action.plan(context.community.read().office, context.today).findings
     )
-    if question := ask_about_warnings(request, action, back):
-        return question
-    return start(request, action, back, present=lead_to_question(request, present))
+    return start(request, action, back, present=lead_to_question(request, present), strict=True)

@@ -9,7 +9,6 @@ from litestar.exceptions import NotFoundException
 
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.framework.actions import start
-from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
@@ -35,7 +34,6 @@ from gridpact.apps.web.office.settings.window_fields import (
 from gridpact.community.actions.settings.settings_file import CONFLICT
 from gridpact.community.actions.trading.terms import ChangeTerms, needs_approval
 from gridpact.community.actions.types import ActionOutcome, Plan
-from gridpact.community.findings import Level
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
@@ -85,10 +83,6 @@ def save_terms(request: WebRequest) -> Response[Any]:
             else:
                 plan = change.plan(office, get_context(request).today)
                 back = f"{PATH}/market"
-                # Other warnings are advice, which the page shows with the saved terms.
-                asks = any(finding.level is Level.CONFIRM for finding in plan.findings)
-                if asks and (question := ask_about_warnings(request, change, back)):
-                    return question
                 return start(request, change, back, plan.digest, partial(_present, plan))
         except InputError as error:
             reject_terms(form, error)

@@ -4,11 +4,12 @@ from gridpact.community.actions.billing.changed_amounts import note_further_corr
 from gridpact.community.actions.readings.imports.devices import check_differences, note_replacements
 from gridpact.community.actions.readings.imports.records import differences_file
 from gridpact.community.actions.readings.imports.types import Import
+from gridpact.community.database.requests import select_requests
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import MARKET, Office, command_line
 from gridpact.community.readings.settlement import awaits_files
 from gridpact.community.trading.unconfirmed_days import note_new_readings
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import DayRange, Message
 from gridpact.ledger.days.derived_readings import waits_for_files
 from gridpact.ledger.days.trading import day_prices_key
 
@@ -33,6 +34,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("energy_miscounted", Level.CONFIRM, plan.miscounts),
         *list_findings("longer_intervals", Level.CONFIRM, plan.longer_intervals),
         *list_findings("membership_gap", Level.CONFIRM, plan.membership_gaps),
+        *list_findings("readings_skipped", Level.NOTE, plan.without_member),
         *list_findings("incomplete_days", Level.NOTE, plan.skipped_days),
         *list_findings("marked_values", Level.WARNING, plan.quality),
         *list_findings("allocation_differs", Level.WARNING, [_describe_differences(office, plan)]),
@@ -47,6 +49,35 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("estimated_days", Level.NOTE, plan.estimates),
         *list_findings("waiting_days", Level.NOTE, plan.waits),
         *note_new_readings(office, plan.days),
+    ]
+
+
+def note_doubts(plan: Import) -> list[Finding]:
+    """Return a note on the confirmed doubts about amounts, which the history keeps."""
+    shapes = (item.message for item in plan.shapes if item.level is Level.CONFIRM)
+    texts = (
+        Message(
+            "The readings of {days} were imported despite this doubt. {doubt}",
+            days=DayRange(*plan.span),
+            doubt=doubt,
+        )
+        for doubt in (*plan.comparison.outliers, *shapes)
+        if plan.span
+    )
+    return list_findings("doubt_confirmed", Level.NOTE, texts)
+
+
+def recall_doubts(office: Office, period: str) -> list[Finding]:
+    """Return the notes of `note_doubts` from the imports that had readings of a period."""
+    first_day, last_day = office.settings.days_of(period)
+    findings = (item for row in select_requests(office.folder) for item in row.findings)
+    return [
+        item
+        for item in findings
+        if item.code == "doubt_confirmed"
+        and isinstance(days := item.message.parameters["days"], DayRange)
+        and days[0] <= last_day
+        and first_day <= days[1]
     ]
 
 

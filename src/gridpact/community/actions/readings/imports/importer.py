@@ -242,7 +242,6 @@ class _Planner:
         warnings = [*plan.doubts, *late, *describe_split_intervals(updates.redundant_rows)]
         notes = [
             *plan.about_files,
-            *describe_skipped_days(office, self.people, self.readings, days),
             *describe_files(office, self.readings, plan.formats, len(plan.cancellations)),
         ]
         if aligned.days:
@@ -254,6 +253,7 @@ class _Planner:
             miscounts=[*plan.miscounts, *describe_split_intervals(updates.lost_rows)],
             longer_intervals=list(describe_longer_intervals(office, aligned.imported)),
             membership_gaps=list(describe_skipped_gaps(office, self.people, self.readings)),
+            without_member=list(describe_skipped_days(office, self.people, self.readings, days)),
             about_files=notes,
             gaps=gaps,
             silent=silent_days(

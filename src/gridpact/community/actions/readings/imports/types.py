@@ -112,6 +112,8 @@ class Import(NamedTuple):
     """The question about readings that make the intervals of shared days longer."""
     membership_gaps: Sequence[Message] = ()
     """Questions about readings that are skipped between two memberships."""
+    without_member: Sequence[Message] = ()
+    """Notes on all readings that are skipped because they lie outside a membership."""
 
     @property
     def left_out(self) -> list[str]:

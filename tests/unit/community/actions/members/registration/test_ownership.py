@@ -12,6 +12,7 @@ from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, BEN, SUN, join, new_office, take
 from tests.support.contract_market import new_market
 from tests.support.ended_days import end_period
+from tests.support.questions import AnsweringCommunity
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN, Run, configure
 from tests.support.trading_community import run
 from tests.support.trading_invoices import TABLE as TRADERS
@@ -71,7 +72,7 @@ def start(parent, *rows, **settings):
 
 def close(office, period, accept=()):
     """Close a period, and return the member and total of each of its documents."""
-    Community(office.folder).apply(ClosePeriod(period), accept=accept)
+    AnsweringCommunity(office.folder).apply(ClosePeriod(period), accept=accept)
     documents = issued_documents(Office.open(office.folder))
     return [(item.member, item.document.owed_cents) for item in documents if item.period == period]
 

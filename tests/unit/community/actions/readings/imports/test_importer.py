@@ -115,7 +115,7 @@ def test_days_on_which_nobody_holds_a_point_are_noted(tmp_path):
         f"Ben;{BEN};Verbrauch;{day(3)};{day(3)}\n",
     )
     result = plan(office, *(day_file(tmp_path, day(n), ben=True) for n in range(1, 5)))
-    notes = [getattr(note, "parameters", {}) for note in result.about_files]
+    notes = [getattr(note, "parameters", {}) for note in result.without_member]
     assert [(note["names"], note["days"]) for note in notes if "point" in note] == [
         ("Ben", DayRange(day(1), day(2))),
         ("Ben", DayRange(day(4), day(4))),

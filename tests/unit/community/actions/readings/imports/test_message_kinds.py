@@ -21,6 +21,7 @@ from tests.support.operator_messages import (
     sdat_e31,
     sdat_e66,
 )
+from tests.support.questions import perform
 from tests.unit.community.actions.readings.imports.test_deliveries import (
     ADA,
     BEN,
@@ -37,7 +38,6 @@ from tests.unit.community.actions.readings.imports.test_deliveries import (
 )
 
 from gridpact.community.actions.billing.issuance.close import close
-from gridpact.community.actions.execution import perform
 from gridpact.community.actions.members.erasure import forget
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.requests import Request
