@@ -109,9 +109,10 @@ def test_digest_login_survives_new_nonces_and_never_sends_the_password():
     [
         (401, 'Basic realm="digest"', ""),
         (401, 'Digest realm="a", nonce="1", algorithm=SHA-512-256, Basic realm="a"', ""),
+        (401, "", '{"WARNING":"Need user=<username>&password=<password>"}'),  # Tasmota
     ],
 )
-def test_basic_challenge_gets_a_basic_login(rejection):
+def test_basic_challenge_or_none_gets_a_basic_login(rejection):
     with serve(lambda _, sent: READING if sent == BASIC else rejection) as place:
         assert read(Http(url=f"http://{LOGIN}@{place}/status")) == [5000]
 
@@ -122,7 +123,6 @@ def test_basic_challenge_gets_a_basic_login(rejection):
         (429, "", ""),
         (503, 'Basic realm="a"', ""),
         (403, "", ""),
-        (401, "", ""),
         (401, 'Bearer realm="a, basic"', ""),
         (200, "", "<h1>Log in</h1>"),
     ],

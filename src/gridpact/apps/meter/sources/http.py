@@ -112,6 +112,8 @@ def _choose_login(response: httpx.Response) -> httpx.Auth | None:
         return None
     challenges = re.sub('"[^"]*"', "", response.headers.get("WWW-Authenticate", "").lower())
     schemes = re.findall(r"(?:^|,)\s*(basic|digest)\b", challenges)
-    if "basic" in schemes:  # A digest challenge beside it may have an algorithm that httpx lacks.
+    # Tasmota rejects a command without a challenge, and accepts a basic login. A digest challenge
+    # beside a basic one may have an algorithm that httpx lacks.
+    if "basic" in schemes or not challenges:
         return httpx.BasicAuth(url.username, url.password)
     return httpx.DigestAuth(url.username, url.password) if schemes else None
