@@ -11,6 +11,7 @@ import select
 import subprocess
 import sys
 import threading
+from contextlib import suppress
 from multiprocessing.connection import Connection, Pipe
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -122,7 +123,9 @@ def serve() -> None:
         try:
             request = connection.recv()
             limit = min({request.memory_bytes_max, inherited} - {resource.RLIM_INFINITY})
-            resource.setrlimit(resource.RLIMIT_DATA, (limit, hard))
+            # macOS refuses a limit below the address space that every process has reserved.
+            with suppress(ValueError):
+                resource.setrlimit(resource.RLIMIT_DATA, (limit, hard))
             connection.send(_convert(request))
         except MemoryError:
             os.abort()  # as the library does

@@ -281,6 +281,25 @@ def test_one_child_serves_all_threads_and_outlasts_them(tmp_path):
     assert results == [([str(number)], child) for number in range(20)]
 
 
+def test_workbook_is_read_where_the_system_refuses_a_memory_limit(tmp_path, monkeypatch):
+    (tmp_path / "sitecustomize.py").write_text("""
+import resource
+
+def set_limit_as_on_macos(kind, limits, set_limit=resource.setrlimit):
+    if kind == resource.RLIMIT_DATA:
+        raise ValueError("current limit exceeds maximum limit")
+    set_limit(kind, limits)
+
+resource.setrlimit = set_limit_as_on_macos
+""")
+    monkeypatch.syspath_prepend(tmp_path)
+    sheet_process._stop_child()
+    try:
+        assert read_values(open_table(XLS)) == ["1", "2"]
+    finally:
+        sheet_process._stop_child()
+
+
 def test_child_that_has_ended_is_replaced():
     open_table(XLS)
     sheet_process._child.process.kill()
