@@ -29,7 +29,7 @@ def count_cells(archive: zipfile.ZipFile, unstated_bytes_max: int) -> int | None
             with suppress(*_DAMAGE), archive.open(member) as sheet:
                 head = sheet.read(_HEAD_BYTES)
                 if stated := _DIMENSION.search(head):
-                    cells += _number_column(stated[1]) * int(stated[2])
+                    cells += number_column(stated[1]) * int(stated[2])
                 elif (unstated_bytes := unstated_bytes + member.file_size) > unstated_bytes_max:
                     return None
                 else:
@@ -43,17 +43,17 @@ def _estimate_range(block: bytes, sheet: IO[bytes]) -> int:
     while block:
         # Rows are in ascending order, but any of them can have the last column.
         rows = max([rows, *map(int, _ROW.findall(block, max(block.rfind(b"<row r="), 0)))])
-        columns = max([columns, *map(_number_column, set(_COLUMN.findall(block)))])
+        columns = max([columns, *map(number_column, set(_COLUMN.findall(block)))])
         # Cells need no reference if they follow each other.
         columns = max(columns, block[: block.find(b"</row>") + 1].count(b"<c "))
         block = sheet.read(_BLOCK_BYTES)
     return rows * columns
 
 
-def _number_column(letters: bytes) -> int:
+def number_column(letters: bytes) -> int:
     """Return the number of a column.
 
-    >>> _number_column(b"A"), _number_column(b"XFD")
+    >>> number_column(b"A"), number_column(b"XFD")
     (1, 16384)
     """
     number = 0

@@ -44,6 +44,8 @@ class Table(ABC):
 
     row_term = "row"
     """Term for a row in messages."""
+    sheet = ""
+    """Title of the table's sheet, if the file is a workbook."""
     row_labels: Sequence[object] = ()
     """Index labels of a caller's frame, which replace the rows' numbers in messages."""
 

@@ -12,6 +12,7 @@ from tests.support.community_folder import ADA, SUN, TODAY, bill, join, new_offi
 from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN
 from tests.unit.apps.web.office_client import clicking, send_files, words_of
 from typer.testing import CliRunner
+from xlsxwriter import Workbook
 
 from gridpact.apps.cli import app
 from gridpact.apps.sites.folder import open_site
@@ -175,3 +176,18 @@ def test_the_web_office_waits_for_final_values(office):
         periods = client.get("/office/closing")
         assert "turn off waiting for definitive readings" in words_of(periods)
         assert "/2026-11/preview" not in periods.text
+
+
+def test_final_corrections_count_beside_a_red_value_of_eegfaktura(office):
+    take(office, write_day(office, {}))
+    path = office.folder.parent / "export.xlsx"
+    with Workbook(path) as book:
+        sheet, red = book.add_worksheet("Energiedaten"), book.add_format({"bg_color": "#FF5429"})
+        sheet.write_row(1, 0, ["MeteringpointID", ADA, ADA, SUN, SUN])
+        sheet.write_row(6, 0, ["Metercode", TAKEN, ALLOCATED, GIVEN, SURPLUS])
+        for hour in range(24):
+            sheet.write(10 + hour, 0, f"{DAY} {hour:02}:00")
+            sheet.write_row(10 + hour, 1, [2, 2, 3, 1], red if hour == 5 else None)
+    take(office, path)
+    close_november(office)
+    assert bill(office, "m1").bought_wh == 23 * 2000 + 1000

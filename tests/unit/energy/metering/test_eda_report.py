@@ -108,34 +108,56 @@ def test_eegfaktura_has_its_quality_codes_on_a_second_sheet(tmp_path):
     assert (series["AT1 import"].flags == Flag.SUBSTITUTE).nonzero()[0].tolist() == [8, 12]
 
 
-@pytest.mark.parametrize(("count", "provisional_count"), [("", 0), (3, 96)])
-def test_eegfaktura_without_that_sheet_counts_provisional_values_in_its_summary(
-    tmp_path, count, provisional_count
-):
-    path = tmp_path / "report.xlsx"
-    titles = ["Name", "Beginn der Daten", "Ende der Daten", "Aktiviert", "Daten vollständig?"]
-    sheets = {
-        "Summary": [
-            ["Gemeinschafts-ID", "RC1"],
-            [],
-            ["Verbrauchszählpunkt", *titles, "L0", "L2", "L3", TAKEN],
-            ["AT1", "Ada", SUMMER, SUMMER, "", not count, "", "", count, 19.2],
-            ["AT2", "Ben", SUMMER, SUMMER, "", True, "", 5, "", 19],
-        ],
-        "Energiedaten": [
-            ["MeteringpointID", "AT1", "AT1", "AT2", "AT2"],
-            ["Metercode", TAKEN, ALLOCATED, TAKEN, ALLOCATED],
-            *([time, 0.2, 0.1, 0.2, 0.1] for time in list_96_times(SUMMER)),
-        ],
-    }
+def write_export(path, blocks, red=(), counted=()):
+    """Write a day as eegfaktura does, whose readings follow empty rows.
+
+    Args:
+        blocks: a metering point and the quarter-hours in which it has values, for each member.
+        red: the block and the quarter-hour of each provisional allocation.
+        counted: the points for which the summary counts such values.
+    """
     with Workbook(path) as book:
-        for title, rows in sheets.items():
-            sheet = book.add_worksheet(title)
-            for index, row in enumerate(rows):
-                sheet.write_row(index + 1, 0, row)
-    series = read_file(path)
-    assert (series["AT1 allocated"].flags == Flag.PROVISIONAL).sum() == provisional_count
-    assert not (series["AT2 allocated"].flags == Flag.PROVISIONAL).any()
+        summary, sheet = book.add_worksheet("Summary"), book.add_worksheet("Energiedaten")
+        yellow, l3 = (book.add_format({"bg_color": rgb}) for rgb in ("#FFFF00", "#FF5429"))
+        summary.write_row(11, 0, ["Verbrauchszählpunkt", "Name", "L0", "L2", "L3", TAKEN])
+        sheet.write_column(1, 0, ["MeteringpointID", "Name", "Metercode"])
+        sheet.write_column(10, 0, list_96_times(SUMMER))
+        for block, (point, quarters) in enumerate(blocks):
+            summary.write_row(12 + block, 0, [point, "", "", 5, 1 if point in counted else "", 9])
+            column = 1 + 2 * block
+            sheet.write_column(1, column, [point, f"Member {block}", TAKEN])
+            sheet.write_column(1, column + 1, [point, f"Member {block}", ALLOCATED])
+            for quarter in quarters:
+                sheet.write(10 + quarter, column, 0.2, yellow)
+                colour = l3 if (block, quarter) in red else None
+                sheet.write(10 + quarter, column + 1, quarter / 1000, colour)
+    return path
+
+
+def list_provisional(series):
+    flagged = {name: (each.flags == Flag.PROVISIONAL).nonzero()[0] for name, each in series.items()}
+    return {name: slots.tolist() for name, slots in flagged.items() if len(slots)}
+
+
+def test_only_the_red_values_of_eegfaktura_are_provisional(tmp_path):
+    blocks = [(f"AT{number}", range(96)) for number in range(15)]  # The columns reach beyond Z.
+    path = write_export(tmp_path / "r.xlsx", blocks, {(0, 0), (14, 48), (14, 95)}, {"AT0", "AT14"})
+    assert list_provisional(read_file(path)) == {"AT0 allocated": [0], "AT14 allocated": [48, 95]}
+
+
+def test_an_export_that_has_lost_its_colours_is_rejected(tmp_path):
+    path = write_export(tmp_path / "r.xlsx", [("AT1", range(96))], counted={"AT1"})
+    with pytest.raises(InputError, match="AT1"):
+        read_file(path)
+
+
+@pytest.mark.parametrize("end", [40, 50])
+def test_the_blocks_of_a_point_that_changed_hands_are_joined(tmp_path, end):
+    blocks = [("AT1", range(end)), ("AT2", range(96)), ("AT1", range(40, 96))]
+    series = read_file(write_export(tmp_path / "r.xlsx", blocks, {(0, 3), (2, 70)}, {"AT1"}))
+    assert series["AT1 allocated"].energy_wh.tolist() == list(range(96))
+    assert series["AT1 import"].energy_wh.tolist() == [200] * 96
+    assert list_provisional(series) == {"AT1 allocated": [3, 70]}
 
 
 def read_columns(tmp_path, *columns):
@@ -159,7 +181,7 @@ def test_early_exports_give_generation_the_code_of_consumption(tmp_path):
 @pytest.mark.parametrize(
     ("column", "error"),
     [
-        (("AT1", ALLOCATED, 0.2), "two columns with the same meter code for AT1"),
+        (("AT1", ALLOCATED, 0.2), "two different values for AT1"),
         (("AT2", SURPLUS, 0.2), "surplus of AT2 but not its generation"),
     ],
 )
