@@ -93,6 +93,11 @@ def test_files_are_imported_in_the_order_of_their_age(office, inbox):
     assert (list(process(office).imported), feed_in_wh(office)) == (["b.csv", "a.csv"], 12_000)
 
 
+def write_oversized(inbox):
+    with (inbox / "sparse.csv").open("wb") as file:
+        file.truncate(10**12)
+
+
 def cut_off(inbox):
     """Repeat a stored day, but end in the middle of the value 2,000."""
     path = day_file(inbox, FIRST)
@@ -111,6 +116,7 @@ def forget(inbox):
         (lambda inbox: day_file(inbox, FIRST, sun=1.5), Reason.INVOICED),
         (lambda inbox: (inbox / "letter.pdf").write_bytes(b"%PDF-1.7\0"), Reason.UNREADABLE),
         (lambda inbox: (inbox / "empty.csv").touch(), Reason.UNREADABLE),
+        (write_oversized, Reason.UNREADABLE),
         (cut_off, Reason.GAPS),
         (forget, Reason.FORMAT),
     ],
