@@ -77,7 +77,7 @@ def read_member_readings(
         InputError: a file cannot be read, or no series belongs to a member.
     """
     finder = PointFinder(members)
-    options = replace(options, meter_of=finder.identify_column)
+    options = finder.add_to(options)
     data = read_meter_files(files, options)
     # A stored or scripted profile would give next month's file the same days.
     if undated := [item.path.name for item in data.formats if item.profile.time.first]:
@@ -175,7 +175,7 @@ def names_member(path: Path, members: Sequence[Member], options: ReadOptions) ->
     """Tell whether a file names a member's meter, even if its readings are faulty or ambiguous."""
     finder = PointFinder(members)
     with suppress(InputError):
-        data = read_meter_files([path], replace(options, meter_of=finder.identify_column))
+        data = read_meter_files([path], finder.add_to(options))
         return any(map(finder.find_holdings, data.series))
     texts = {path.stem, *options.settings.values()}
     with suppress(InputError):
@@ -388,6 +388,10 @@ class PointFinder:
         self._columns: dict[str, str] = {}
         """Results of `identify_column`, which every file of a month asks for again."""
 
+    def add_to(self, options: ReadOptions) -> ReadOptions:
+        """Return the options with which the reader knows the members' metering points."""
+        return replace(options, meter_of=self.identify_column, only_feeds_in=self._only_feeds_in)
+
     def find_holdings(self, series: MeterSeries) -> list[Holding]:
         """Return the metering points to which a series can belong; none for a stranger's."""
         # Lines above the header may list both of a household's points, so they count together.
@@ -403,9 +407,14 @@ class PointFinder:
     def identify_column(self, column: str) -> str:
         """Return the metering points that a column's name refers to, or ""."""
         if column not in self._columns:
-            holdings = self._find_by_id(column) or self._find_by_name(owner_in(column))
-            self._columns[column] = " ".join(holding.point for holding in holdings)
+            self._columns[column] = " ".join(holding.point for holding in self._find(column))
         return self._columns[column]
+
+    def _only_feeds_in(self, name: str) -> bool:
+        return {holding.takes for holding in self._find(name)} == {False}
+
+    def _find(self, name: str) -> list[Holding]:
+        return self._find_by_id(name) or self._find_by_name(owner_in(name))
 
     def _find_by_id(self, text: str) -> list[Holding]:
         text = key_of(text)

@@ -219,7 +219,10 @@ def _read_tables(
 ) -> MeterData:
     formats = list(load_formats(folder / WITNESS).values())
     meter_of = matcher.identify_column
-    options = ReadOptions(time_zone, settings, formats, meter_of, fill_whole_days=False)
+    # The witness knows no directions, and must not hold a plant's file because of its low prices.
+    options = ReadOptions(
+        time_zone, settings, formats, meter_of, only_feeds_in=lambda _: True, fill_whole_days=False
+    )
     return read_meter_files(files, options)
 
 

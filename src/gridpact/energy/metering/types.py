@@ -54,6 +54,8 @@ class ReadOptions:
     """Profiles that the user added or confirmed earlier. They precede the bundled ones."""
     meter_of: Callable[[str], str] | None = None
     """Returns the known meter that a column's name refers to, or "" if there is none."""
+    only_feeds_in: Callable[[str], bool] | None = None
+    """Tests whether a name refers to known meters, none of which draws from the grid."""
     slot_length_s: int | None = None
     """Length of the result's slots. The default is the shortest multiple of a quarter-hour that
     holds whole intervals of every file."""

@@ -31,8 +31,9 @@ def check_for_gas(table: Table, options: ReadOptions) -> None:
     energy, cost = names.get("consumption (kwh)"), names.get("estimated cost inc. tax (p)")
     if not energy or any(key.startswith("columns.") for key in options.settings):
         return
-    # Feed-in can be as cheap, and a member table knows a point's direction without a question.
-    is_cheap = cost and not options.meter_of and _has_gas_prices(table, energy, cost)
+    # Feed-in can be as cheap as gas.
+    is_feed_in = options.only_feeds_in and options.only_feeds_in(table.path.stem)
+    is_cheap = cost and not is_feed_in and _has_gas_prices(table, energy, cost)
     if is_cheap or table.path.stem in _GAS:
         question = Message("its name or its prices suggest gas; if it is gas, leave the file out")
         roles = (Role.IMPORT, Role.EXPORT)

@@ -7,7 +7,9 @@ from gridpact.energy.metering.types import AmbiguousFormatError, ReadOptions
 
 GAS, ELECTRICITY = [6.3] * 24, [24.5] * 24
 FOR_INIT = ReadOptions("Europe/London")
-FOR_COMMUNITY = ReadOptions("Europe/London", meter_of=lambda _: "")
+FOR_COMMUNITY = ReadOptions(
+    "Europe/London", meter_of=lambda _: "", only_feeds_in=lambda name: "feeds-in" in name
+)
 
 
 def write(path, prices):
@@ -25,6 +27,7 @@ def write(path, prices):
     ("name", "prices", "options"),
     [
         ("download.csv", GAS, FOR_INIT),
+        ("1200012345678.csv", GAS, FOR_COMMUNITY),
         ("ada_gas.csv", [0] * 24, FOR_INIT),
         ("1200012345678-Gas.csv", GAS, FOR_COMMUNITY),
     ],

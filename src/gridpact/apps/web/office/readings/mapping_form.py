@@ -74,7 +74,7 @@ class ColumnMapper:
         self._finder = PointFinder(members)
         self._base = FormatProfile(SENDER, TimeFormat((table.header[0],)), ())
         """The detected profile. It supplies what the form does not ask, such as quality codes."""
-        options = dataclasses.replace(options, meter_of=self._finder.identify_column)
+        options = self._finder.add_to(options)
         with suppress(InputError):
             known = recognise(table, options)
             self._base = known[0] if known else _propose(table, options, choices)

@@ -63,14 +63,8 @@ def audit_readings(
     people = read_people(office.folder)
     finder = PointFinder([person.member for person in people])
     confirmed = list(load_formats(office.folder).values()) if stored_formats else []
-    options = ReadOptions(
-        office.settings.time_zone,
-        settings,
-        confirmed,
-        finder.identify_column,
-        fill_whole_days=False,
-    )
-    data, sources = read_meter_files(files, options), []
+    options = ReadOptions(office.settings.time_zone, settings, confirmed, fill_whole_days=False)
+    data, sources = read_meter_files(files, finder.add_to(options)), []
     values: dict[date, dict[str, list[OperatorValues]]] = defaultdict(lambda: defaultdict(list))
     for series, by_day in list_operator_values(data, office.settings.zone):
         if not by_day:
