@@ -11,6 +11,7 @@ from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.energy.metering.detection.channels import NIGHT_HOURS, local_hours
 from gridpact.energy.metering.detection.vocabulary import UNIT_NAMES
 from gridpact.energy.metering.file_format import holds_power, unit_by_size
 from gridpact.energy.metering.irregular import resample
@@ -41,6 +42,8 @@ if TYPE_CHECKING:
 
 _PREFIXES = {"w": 1, "k": 10**3, "m": 10**6}
 _UNKNOWN_CODE = 255
+PEAK_PER_STANDBY = 100
+"""Least ratio of a plant's highest output to the power that its idle inverter draws."""
 ALWAYS = (0, 2**62)
 """An unbounded period, for a series that must have readings at all times."""
 
@@ -118,6 +121,7 @@ class ChannelReader:
         if not signed and amounts.min(initial=0) < 0:
             # Noise such as -2e-24 kW rounds to 0 Wh. In one second, so would -1 kW.
             noise = int(Fraction(min(self._interval_s, 900), 900) / factor / 2)
+            amounts = self._drop_standby(channel, track, amounts, valid, factor, noise)
             amounts = np.where((amounts < 0) & (amounts >= -noise), 0, amounts)
         if (
             not signed
@@ -133,6 +137,33 @@ class ChannelReader:
         if self._layout.time.omits_zeros:
             return add_zeros(intervals, numbers.blank, self._layout.time.zone, self._interval_s)
         return intervals
+
+    def _drop_standby(
+        self,
+        channel: Channel,
+        track: Track,
+        amounts: NDArray[Any],
+        valid: NDArray[np.bool_],
+        factor: Fraction,
+        noise: int,
+    ) -> NDArray[Any]:
+        """Return the amounts with zeros for the little that an idle inverter draws."""
+        is_small = amounts >= -(amounts[valid].max(initial=0) // PEAK_PER_STANDBY)
+        is_standby = valid & (amounts < 0) & is_small
+        if not (is_standby & (amounts < -noise)).any():
+            return amounts
+        # A marker of missing values, such as -1, does not return every night.
+        is_night = np.isin(local_hours(track.starts_s, self._layout.time.zone), NIGHT_HOURS) & valid
+        if 2 * is_standby[is_night].sum() <= is_night.sum():
+            return amounts
+        note = Message(
+            "{name}: its negative values, {energy} Wh in all, are read as an inverter's standby "
+            "power and count as zero",
+            name=channel.name,
+            energy=Plain(round(-sum(amounts[is_standby].tolist()) * factor)),
+        )
+        self.notes.append(join_messages(": ", self._problems.file, note))
+        return np.where(is_standby, 0, amounts)
 
     def _infer_unit(self, channel: Channel) -> str:
         """Infer the file's unit as the one that gives a column a typical household's daily energy.

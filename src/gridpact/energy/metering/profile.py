@@ -79,6 +79,8 @@ class TimeFormat(_Section, frozen=True):
     stated_zone: str = ""
     """The zone that the files state, rightly or not. A file that states another one, and would be
     read differently in it, raises a question."""
+    ignores_utc: bool = False
+    """Whether times that end in `Z`, `UTC` or `+00:00` are nevertheless those of `time.zone`."""
     first: str = ""
     """Time of the first row, as in `"2023-01-01 00:00"`, if the rows have no times and are evenly
     spaced. In `"* 00:00"`, the `*` is the date in each file's name. `time.columns` may name a

@@ -88,6 +88,8 @@ def read_times(
         irregular=time.irregular,
         omits_zeros=time.omits_zeros,
     )
+    if time.ignores_utc and time_columns:
+        rows = rows.drop_utc_marks(time_columns[-1])
     if time.pattern:
         count = max(len(time_columns) - (time.kind == "numbered"), 1)
         rows = _apply_pattern(rows, time_columns[:count], time.pattern, rules, problems.file)

@@ -1,7 +1,7 @@
 """The data rows of a table, dictionary-encoded so that each distinct text is read once."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -24,6 +24,7 @@ FOOTER_ROWS = 5
 """Maximum number of rows with totals at the end of a file."""
 SHORT_ROWS = 1_000
 """Length up to which Python encodes a column faster than polars, whose calls have a fixed cost."""
+UTC_MARK = r" ?(?:Z|UTC|\+00(?::?00)?) *$"
 _CLOCK = re.compile(r"\d\d?[:.]\d\d.*$")
 
 
@@ -122,6 +123,11 @@ class Rows:
         if len(time_columns) == 1:
             return first
         return first.join(self.text(time_columns[1]), join_date_and_clock)
+
+    def drop_utc_marks(self, column: str) -> Rows:
+        """Return the rows without the `Z` or the offset of zero that ends a column's times."""
+        times = self.columns[column].cast(pl.String).str.replace(UTC_MARK, "")
+        return replace(self, columns={**self.columns, column: times})
 
     def take(self, rows: IntArray) -> Rows:
         """Return the rows with these indices."""

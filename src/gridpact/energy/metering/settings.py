@@ -34,7 +34,7 @@ _CHOICES = {
     "label": ("start", "end"),
     "households": ("one", "several"),
     "fixed_day": ("true", "drop"),
-    "stated_zone": ("use", "ignore"),
+    "stated_zone": ("use", "ignore", "local"),
     "delimiter": tuple(DELIMITERS),
     "decimal": (".", ","),
     "split": ("refuse", "even"),
@@ -95,6 +95,8 @@ def apply_settings(profile: FormatProfile, settings: Mapping[str, str]) -> Forma
     time: dict[str, Any] = {name: settings[k] for k, name in time_keys.items() if k in settings}
     if "fixed_day" in settings:
         time["fixed_day"] = "drop" if settings["fixed_day"] == "drop" else True
+    if settings.get("stated_zone") in {"use", "local"}:
+        time["ignores_utc"] = settings["stated_zone"] == "local"
     rules = list(profile.columns)
     codes = {name: getattr(profile.quality, name) for name in _QUALITIES}
     for key, value in settings.items():

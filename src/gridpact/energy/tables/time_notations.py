@@ -46,7 +46,9 @@ TIMESTAMP = re.compile(
     r"(?P<last>\d{4}|\d\d)"
     rf"|(?P<name>(?i:{'|'.join(_MONTHS)}))[a-z]*\.? (?P<name_day>\d\d?),? (?P<name_year>\d{{4}}))"
     rf"(?:(?:T|,? +){TIME_OF_DAY}(?: ?(?P<meridiem>[AaPp])\.?[Mm]\.?)?)?"
-    r"(?: ?(?P<utc>Z|UTC)| ?(?P<offset_sign>[+-])(?P<hours>\d\d):?(?P<minutes>\d\d)"
+    r"(?: ?(?P<utc>Z|UTC)| ?(?P<offset_sign>[+-])(?P<hours>\d\d)"
+    # Only after a time of day may an offset lack its minutes, because 2024-06-01-05 names an hour.
+    r"(?(hour)|(?=:?\d))(?::?(?P<minutes>\d\d))?"
     r"| \((?P<zone>[WCE]ES?T)\))?"
     rf"(?:{_SPAN_END})?",
     re.ASCII,
@@ -181,7 +183,7 @@ class LabelParser:
             return wall_s, _ZONE_HOURS[match["zone"]] * SECONDS_PER_HOUR
         if not match["offset_sign"]:
             return wall_s, 0 if match["utc"] else NO_OFFSET
-        hours, minutes = int(match["hours"]), int(match["minutes"])
+        hours, minutes = int(match["hours"]), int(match["minutes"] or 0)
         if hours > 14 or minutes > 59:
             return NOT_A_TIME, NO_OFFSET
         offset_s = hours * SECONDS_PER_HOUR + minutes * 60

@@ -12,6 +12,7 @@ from gridpact.core.text.translation import Message, verbatim
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.time_axis import OFFSET
+from gridpact.energy.metering.rows import UTC_MARK
 from gridpact.energy.tables import timestamps
 from gridpact.energy.tables.calendar import parse_zone
 
@@ -104,6 +105,29 @@ def choose_clock(
         return time
     standard_time = {"time_zone": _format_standard_offset(axis, zone)}
     raise UndecidedError(question, {Message("standard time all year"): standard_time, **answers})
+
+
+def check_utc_marks(axis: TimeAxis, settings: Mapping[str, str], user_zone: str) -> None:
+    """Ask about times that claim to be in UTC, but pass a clock change as local ones do.
+
+    Raises:
+        UndecidedError: they do, like the times with `Z` in the open data of Fluvius.
+    """
+    if settings.get("stated_zone") in {"use", "local"} or axis.kind != "timestamp":
+        return
+    if not all(map(re.compile(UTC_MARK).search, filter(None, axis.labels))):
+        return
+    zone = settings.get("time_zone", user_zone)
+    labels = axis.data.drop_utc_marks(axis.columns[-1]).labels(axis.columns)
+    if shows_local_time(labels, zone, axis.dates == "month_first"):
+        question = Message(
+            "the times are marked as UTC, but skip or repeat an hour with the clocks of {zone}",
+            zone=zone,
+        )
+        local = Message("local times in {zone}", zone=zone)
+        raise UndecidedError(
+            question, {local: {"stated_zone": "local"}, verbatim("UTC"): {"stated_zone": "use"}}
+        )
 
 
 def shows_local_time(labels: TextColumn, zone_name: str, month_first: bool) -> bool:

@@ -217,7 +217,7 @@ def _open_choices(table: Table, profile: FormatProfile, asked: Collection[str]) 
         rules = [
             replace(r, meter=OPEN) if r.role is OPEN and shared[r.meter] > 1 else r for r in rules
         ]
-    keys = {"label": "label", "dates": "dates", "time_zone": "zone"}
+    keys = {"label": "label", "dates": "dates", "time_zone": "zone", "stated_zone": "ignores_utc"}
     codes = {
         meaning: tuple(c for c in getattr(profile.quality, meaning) if f"quality.{c}" not in asked)
         for meaning in ("measured", "substitute", "provisional", "missing")

@@ -12,7 +12,7 @@ from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.appliances import check_appliances
 from gridpact.energy.metering.detection.channels import read_channels
 from gridpact.energy.metering.detection.day_rows import UnpivotedTable, has_day_rows
-from gridpact.energy.metering.detection.daylight_saving import choose_clock
+from gridpact.energy.metering.detection.daylight_saving import check_utc_marks, choose_clock
 from gridpact.energy.metering.detection.grouping import list_name_patterns
 from gridpact.energy.metering.detection.layout import find_layout, find_quality_codes
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
@@ -143,6 +143,7 @@ def _estimate_totals(
 def _analyse(table: Table, options: ReadOptions) -> Proposal:
     settings = options.settings
     axis = read_time_axis(table, settings, options.time_zone)
+    check_utc_marks(axis, settings, options.time_zone)
     if options.signed_meters is not None:
         options = name_columns(table, axis, options)
     layout = find_layout(table, axis, options)

@@ -23,7 +23,7 @@ from gridpact.energy.metering.detection.roles import (
 from gridpact.energy.metering.profile import Role
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from gridpact.core.quantize import FloatArray
     from gridpact.energy.metering.detection.channels import Channel
@@ -212,7 +212,8 @@ def discard_sums(channels: Sequence[Channel], options: ReadOptions) -> None:
     """Discard channels that are the sum of others, of one owner or of all.
 
     Raises:
-        UndecidedError: a channel is named like a sum but is none, or seems to be part of another.
+        UndecidedError: a channel is named like a sum but is none, seems to be part of another, or
+            is a sum to which the user has given the role of its parts.
     """
     # One household can by chance use as much as two others, so a known meter is never a sum.
     meters = {c for c in channels if options.meter_of and options.meter_of(c.name)}
@@ -224,6 +225,8 @@ def discard_sums(channels: Sequence[Channel], options: ReadOptions) -> None:
             in_use(same_way), [c for c in in_use(same_way) if c not in meters], parts_min=2
         )
     used = in_use(channels)
+    for role in dict.fromkeys(channel.role for channel in used if channel.is_chosen):
+        _check_chosen_sum([c for c in used if c.role is role], meters, options.settings)
     open_channels = [c for c in used if not c.is_chosen and c not in meters]
     totals = [c for c in open_channels if c.text in words.TOTAL and not c.owner]
     if totals and len(by_owner(used)) > 1:
@@ -258,6 +261,31 @@ def _discard_sum(group: Sequence[Channel], suspects: Sequence[Channel], parts_mi
         if is_open and np.abs(total - 2 * values).max() <= ROUNDING * parts:
             channel.discard("the sum of other columns")
             return
+
+
+def _check_chosen_sum(
+    group: Sequence[Channel], meters: Collection[Channel], settings: Mapping[str, str]
+) -> None:
+    """Ask whether a sum or its parts count, since a true answer about their direction fits both."""
+    samples = np.array([channel.sample for channel in group])
+    # The parts may have been measured for a shorter time than their sum.
+    samples = samples[:, ~np.isnan(samples).any(axis=0)]
+    total, parts_count = samples.sum(axis=0), sum(channel.amount > 0 for channel in group) - 1
+    for channel, values in zip(group, samples, strict=True):
+        is_named = channel.text in words.TOTAL
+        may_be_sum = is_named or (parts_count > 1 and settings.get("households") != "several")
+        is_open = may_be_sum and channel.is_chosen and channel not in meters and values.any()
+        if is_open and np.abs(total - 2 * values).max() <= ROUNDING * parts_count:
+            parts = [other for other in group if other is not channel]
+            name, names = shown(channel.name), list_names(parts)
+            answers = {
+                Message("only {column}", column=name): choose(parts, Role.UNUSED),
+                Message("only {column}", column=names): choose([channel], Role.UNUSED),
+            }
+            if not is_named:
+                answers[Message("separate meters")] = {"households": "several"}
+            question = Message("{column} is the sum of {columns}", column=name, columns=names)
+            raise UndecidedError(question, answers)
 
 
 def _is_part(part: FloatArray, whole: FloatArray) -> bool:

@@ -46,7 +46,7 @@ END_WORDS = Words(
 )
 _MIDNIGHT = re.compile(
     r"(?:(?<![\d:+-])0?0:00(?::00(?:\.0+)?)?|\b12:00(?::00)? ?AM)"
-    r"(?: ?(?P<zone>Z|UTC|[+-]\d\d:?\d\d))?$"
+    r"(?: ?(?P<zone>Z|UTC|[+-]\d\d(?::?\d\d)?))?$"
 )
 DATE_LIKE = re.compile(
     r"\d[-/._ ]+\w+[-/._, ]+20\d\d|(?<!\d)20\d\d[-/年년] ?\w|(?<![\d.])\d\d?([-/._])\w+\1\d\d"
@@ -60,7 +60,9 @@ _RANGE = re.compile(
     r"(?!.*\dT).*:\d\d(?i: ?[ap]m)?(?:\s(?:[-\u2013]|to|bis)\s|[-\u2013]\d\d:\d\d$)"
 )
 """A time range. After a date with `T`, such an ending is a UTC offset."""
-OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC|\([WCE]ES?T\))|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
+OFFSET = re.compile(
+    r"(?<=\d)(?: ?(?:Z|UTC|\([WCE]ES?T\))|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d(?::?\d\d)?)$"
+)
 _INTERVALS_PER_DAY = {24: 3600, 25: 3600, 48: 1800, 50: 1800, 96: 900, 100: 900}
 """Interval length in seconds, by the highest interval number in a day of 24 or 25 hours."""
 
@@ -201,11 +203,13 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     numbered = find_interval_numbers(table, data, columns)
     if not numbered and len(columns) == 1:
         columns += find_hours(table, data, columns[0])
+    if is_local := settings.get("stated_zone") == "local":
+        data = data.drop_utc_marks(columns[-1])
     stamps = data.labels(columns[:1] if numbered else columns)
     labels, codes = stamps.texts, stamps.codes.astype(np.int64)
     dates = _choose_date_order(labels, settings)
     stated = find_table_zone(table, columns, user_zone)
-    zone = settings.get("time_zone", stated)
+    zone = settings.get("time_zone", "" if is_local else stated)
     if not zone and (numbered or columns[1:]):
         _check_zone_of_dates(data.text(columns[0]).texts, user_zone)
     if numbered:
@@ -276,7 +280,8 @@ def _check_zone_of_dates(dates: Sequence[str], user_zone: str) -> None:
     answers = {Message("local time"): {"time_zone": user_zone}}
     answers[verbatim("UTC")] = {"time_zone": "UTC"}
     if len(zones) == 1 and (offset := zones.pop()).strip("ZUTC+-0:"):
-        answers[verbatim(f"UTC{offset}")] = {"time_zone": f"{offset[:3]}:{offset[-2:]}"}
+        minutes = offset[3:].lstrip(":") or "00"
+        answers[verbatim(f"UTC{offset}")] = {"time_zone": f"{offset[:3]}:{minutes}"}
     question = Message(
         "dates such as {date} state a time zone, but the times beside them do not",
         date=shown(dates[0]),
@@ -426,6 +431,7 @@ def choose_time_format(
         axis.dates,
         "drop" if settings.get("fixed_day") == "drop" else "fixed_day" in settings,
         stated_zone=axis.stated_zone,
+        ignores_utc=settings.get("stated_zone") == "local",
     )
     return time, is_guess
 
