@@ -136,4 +136,5 @@ def test_a_price_far_above_the_suppliers_is_questioned_but_its_repair_is_not(fol
     assert "high_price" not in ask(40)
     assert "high_price" in ask(150)
     assert "large_change" not in ask("{2026-01-01 = 150, 2026-11-10 = 15}")
+    assert "high_price" not in ask("{2026-01-01 = 150, 2026-11-01 = 15}")
     assert "large_change" in ask("{2026-01-01 = 50, 2026-11-10 = 15}")

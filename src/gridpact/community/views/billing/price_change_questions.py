@@ -44,7 +44,9 @@ def ask_about_price_changes(office: Office) -> Iterator[Question]:
     """Yield a question for each implausible change that no invoice has applied yet."""
     unbilled = max(first_unbilled_day(office), office.settings.first_billed_day or date.min)
     today = clock.today(office)
-    yield from ask_about_prices(office.settings, unbilled)
+    # A price that was replaced before the first readings bills nothing.
+    first_read = min(office.entries.list_days("energy"), default=date.min)
+    yield from ask_about_prices(office.settings, max(unbilled, first_read))
     for key, subject, steps in _list_amounts(office.settings):
         if not isinstance(steps, dict):
             continue  # The timeline asks about a changed value without a date, and shows both.
