@@ -45,7 +45,7 @@ DEBIAN_FORMER := 0a3fd1420
 DEBIAN_MIRROR ?= http://deb.debian.org/debian
 # Options of dpkg-deb for a package that is only tried. A release uses xz, which takes minutes.
 COMPRESSION ?= -Zzstd -z1
-.PHONY: demo help test test-list test-services test-rest test-pandapower test-others test-all test-home test-long lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden reference pictures translations cometbft ethereum constraints venv-version package try-package release try-release clean
+.PHONY: demo help test test-list test-services test-rest test-pandapower test-others test-all test-home test-long lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden reference pictures translations cometbft ethereum constraints .venv/version package try-package release try-release clean
 
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -150,10 +150,10 @@ clean:                    ## remove everything that make made
 	rm -rf .venv out build dist .mypy_cache .pytest_cache .ruff_cache .hypothesis
 	find src tests -name __pycache__ -prune -exec rm -rf {} +
 
-venv-version:
+.venv/version:
 	@test ! -e .venv/pyvenv.cfg || $(call HAS_VERSION,$(BIN)/python) || { echo "The folder .venv does not have" \
 	  "Python $(PYTHON_VERSION), so delete it and run make again." >&2; exit 1; }
-.venv/.made: | venv-version
+.venv/.made: | .venv/version
 	@if $(call HAS_VERSION,$(PYTHON)); then $(PYTHON) -m venv .venv; \
 	elif [ "$(origin PYTHON)" != file ]; then echo "PYTHON=$(PYTHON) is not Python $(PYTHON_VERSION), so name another or leave it out." >&2; exit 1; \
 	elif command -v uv >/dev/null; then uv venv --quiet --seed --allow-existing --python $(PYTHON_VERSION) .venv; \
