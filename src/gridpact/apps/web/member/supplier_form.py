@@ -1,10 +1,16 @@
-"""The form for the prices of a member's supplier, which the member and the office both use."""
+"""The form for the prices of a member's supplier, which the member and the office both use.
 
+The form holds the prices of one day, which its hidden field `shown` names. That is the latest
+stored entry, or the one whose Edit link was followed.
+"""
+
+from dataclasses import replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
+from urllib.parse import urlencode
 
 from gridpact.apps.web.framework.actions import perform
-from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, build_form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.window_fields import (
@@ -43,11 +49,15 @@ class PriceRow(NamedTuple):
     """False if it holds only on days that have opened for orders."""
 
 
-def describe_supplier_form(context: RequestContext, person: Person) -> dict[str, Any]:
+def describe_supplier_form(request: WebRequest, person: Person) -> dict[str, Any]:
     """Return the template's values for the form and for the list of all stored prices."""
+    context = get_context(request)
+    form = build_form(request.query_params.multi_items())
+    if "shown" not in form.values:  # Otherwise the link back from a question has the typed values.
+        form = _open_form(context, person, _read_hidden_day(form, "edit"))
     default_day = find_first_day(context.community.read().office, person, None, context.today)
     return {
-        "supplier_form": _build_form(context, person),
+        "supplier_form": form,
         "price_rows": {key: _list_prices(context, person, key) for key in PRICE_KEYS},
         "default_day": default_day if default_day > date.min else None,
         "window_rows": {key: list_rows(key) for key in PRICE_KEYS},
@@ -73,14 +83,28 @@ def _list_prices(context: RequestContext, person: Person, key: str) -> list[Pric
     return rows
 
 
-def _build_form(context: RequestContext, person: Person) -> Form:
-    """Return the form with the prices in force: today's, or in a market the next day's."""
-    office = context.community.read().office
-    day = find_first_day(office, person, None, context.today)
-    stored = read_supplier_history(office.folder)[person.id].on(
-        day if day > date.min else context.today
-    )
-    form, symbol = Form(), context.translator.decimal_symbol
+def _find_shown_day(context: RequestContext, person: Person) -> date:
+    """Return the first day of the latest prices, but no day that is past or has opened."""
+    entries = read_supplier_history(context.folder.path)[person.id].entries
+    return max(context.today, _find_earliest_day(context, person), *(day for day, _ in entries))
+
+
+def _open_form(context: RequestContext, person: Person, edited: date | None = None) -> Form:
+    """Return the form with the entry that is edited, or else with the latest prices."""
+    earliest = _find_earliest_day(context, person)
+    day = max(edited, earliest) if edited else _find_shown_day(context, person)
+    form = _fill_form(context, person, day)
+    if day == edited:  # An entry that has applied to trades stays, and a new one follows it.
+        form.values["edit"] = day.isoformat()
+    if day > (date.min if day == edited else max(earliest, context.today)):
+        form.values["first_day"] = day.isoformat()
+    return form
+
+
+def _fill_form(context: RequestContext, person: Person, day: date) -> Form:
+    """Return a form with the prices of a day."""
+    stored = read_supplier_history(context.folder.path)[person.id].on(day)
+    form, symbol = Form({"shown": day.isoformat()}), context.translator.decimal_symbol
     for name, price, windows in (
         ("retail", stored.retail_micro_per_kwh, stored.retail_windows),
         ("feed_in", stored.feed_in_micro_per_kwh, stored.feed_in_windows),
@@ -113,10 +137,12 @@ def submit_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
             return None
         if action is None:
             return redirect(request, back, Message("Nothing was changed."))
-        summary = perform(request, action, back=request.url.path).summary
+        typed = {name: texts for name, texts in form.selections.items() if any(texts)}
+        way_back = f"{request.url.path}?{urlencode(typed, doseq=True)}#supplier"
+        summary = perform(request, action, back=way_back).summary
     except InputError as error:
         if "remove" in form.values:  # The page must not come back with empty prices.
-            shown = _build_form(context, person)
+            shown = _open_form(context, person)
             form.values, form.selections = shown.values, shown.selections
         names = (*PRICE_KEYS, *(f"{key}_windows" for key in PRICE_KEYS), "first_day")
         form.add_problems(error, {name: name for name in names})
@@ -132,26 +158,62 @@ def _read_action(context: RequestContext, person: Person, form: Form) -> SetSupp
     """Return the action that a form asks for; None if it has errors or changes nothing."""
     if "remove" in form.values:
         return _read_removal(context, person, form)
-    texts = {name: _read_price_text(form, name) for name in PRICE_KEYS}
+    office = context.community.read().office
+    typed = _read_price_texts(form)
+    earliest = _find_earliest_day(context, person)
     first_day = form.read_date("first_day")
-    if first_day and first_day < (earliest := _find_earliest_day(context, person)):
+    if first_day and first_day < earliest:
         text = Message(
             "Days that have opened for orders keep their prices. Enter {day} or a later day.",
             day=earliest,
         )
         form.reject("first_day", text)
-    shown = _build_form(context, person)
-    # The form comes filled in, so a field that is left alone must not rewrite its price's history.
-    changed = {name: text for name, text in texts.items() if text != _read_price_text(shown, name)}
-    if not changed and first_day:
-        changed = {name: text for name, text in texts.items() if text}
-    elif not changed and is_entry_lost(context.community.read().office, person):
-        changed = texts
-    if not (changed and form.is_valid):
+    if not form.is_valid:
         return None
-    return SetSupplierPrices.from_texts(
+    edited = _read_hidden_day(form, "edit")
+    first_day = first_day or (edited and date.min)
+    day = find_first_day(office, person, first_day, context.today)
+    history = read_supplier_history(office.folder)[person.id]
+    shown_day = _read_hidden_day(form, "shown") or _find_shown_day(context, person)
+    shown = _read_price_texts(_fill_form(context, person, shown_day))
+    # Without any day, a field that is left alone must not rewrite its price's history.
+    has_day = first_day or day > date.min
+    stored = _read_price_texts(_fill_form(context, person, day)) if has_day else shown
+    former_day = edited
+    if first_day and typed == shown:  # Only the day was corrected.
+        former_day = max(
+            (first for first, _ in history.entries if first <= shown_day), default=None
+        )
+    if former_day and (former_day == day or former_day < earliest):
+        former_day = None
+    moved = [key for key in PRICE_KEYS if former_day in history.list_steps(key)]
+    changed = {key: typed[key] for key in PRICE_KEYS if typed[key] != stored[key] or key in moved}
+    for key in (key for key in changed if stored[key] not in (shown[key], typed[key])):
+        is_left_alone = typed[key] == shown[key] and key not in moved
+        if is_left_alone or day in history.list_steps(key):
+            text = Message(
+                "This day has other prices than the form showed. Save again to replace them, or "
+                "press Edit beside them under Stored prices."
+            )
+            form.reject("first_day", text)
+            form.values |= {"shown": day.isoformat(), "edit": ""}
+            return None
+    if not changed and is_entry_lost(office, person):
+        changed = typed
+    if not changed:
+        return None
+    action = SetSupplierPrices.from_texts(
         person.id, changed.get("retail"), changed.get("feed_in"), first_day
     )
+    return replace(action, moved_from=former_day) if moved else action
+
+
+def _read_hidden_day(form: Form, name: str) -> date | None:
+    """Return a day that the page itself has put into the form; it can be `date.min`."""
+    try:
+        return date.fromisoformat(form.values.get(name, ""))
+    except ValueError:
+        return None
 
 
 def _read_removal(context: RequestContext, person: Person, form: Form) -> SetSupplierPrices | None:
@@ -166,11 +228,13 @@ def _read_removal(context: RequestContext, person: Person, form: Form) -> SetSup
     return None
 
 
-def _read_price_text(form: Form, name: str) -> str:
-    """Return a price with its windows, in the notation of the action."""
-    price = form.read_decimal(name, 4)
-    windows = read_windows(form, name)
-    return "; ".join(windows if price is None else (str(price), *windows))
+def _read_price_texts(form: Form) -> dict[str, str]:
+    """Return each price with its windows, in the notation of the action."""
+    texts = {}
+    for key in PRICE_KEYS:
+        price, windows = form.read_decimal(key, 4), read_windows(form, key)
+        texts[key] = "; ".join(windows if price is None else (str(price), *windows))
+    return texts
 
 
 def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Response[Any]:
@@ -181,7 +245,7 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
     if request.method == "POST" and (response := submit_supplier_form(request, person, target)):
         return response
     office = context.community.read().office
-    values = describe_supplier_form(context, person)
+    values = describe_supplier_form(request, person)
     if not form.is_valid:
         values["supplier_form"] = form
     return render(

@@ -71,6 +71,8 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
     """The prices, `retail` or `feed_in`, that become the community's unless they are given."""
     deleted: tuple[str, ...] = PRICE_KEYS
     """The prices that deleting the entry of `first_day` removes."""
+    moved_from: date | None = None
+    """The former first day of the given prices, whose entry is deleted in the same change."""
     name = "supplier-prices"
     title = Message("Supplier's prices")
 
@@ -96,18 +98,17 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         _require_plausible(office, given, today)
         stored = read_supplier_history(office.folder)[person.id]
         first_day = find_first_day(office, person, self.first_day, today)
-        history = self._change_history(stored, first_day)
+        history = self._change_history(self._vacate(office, person, stored, today), first_day)
         for day, prices in history.entries:
             if day >= first_day:  # A new price also meets the other one's later windows.
                 _require_usable_windows(office, person, prices)
         prices = history.on(first_day)
         findings = DefaultQuotes(office).check(person, prices)
-        if self.first_day and self._list_keys():
+        if self.first_day and self.first_day > date.min and self._list_keys():
             findings += check_start(self.title, self.first_day, today)
         keys = self._list_keys() or PRICE_KEYS
-        is_deletion = self.first_day and not self._list_keys()
         has_dates = any(_is_dated(stored.list_steps(key)) for key in keys)
-        if first_day == date.min and has_dates and not is_deletion:
+        if first_day == date.min and has_dates and not self.first_day:
             text = Message(
                 "These prices have no first day, so they replace the stored prices of all days. "
                 "Give a first day to keep the earlier ones."
@@ -126,7 +127,7 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
             office.read()  # A day may have opened while somebody typed the passphrase.
         # The database comes first, because after a crash the agents sign what it has.
         first_day = find_first_day(office, person, self.first_day, session.today)
-        history = self._store_prices(office, person, first_day)
+        history = self._store_prices(office, person, first_day, session.today)
         keys = self._list_keys()
         steps = (day for key in keys or PRICE_KEYS for day in history.list_steps(key))
         later = sorted(day for day in steps if day > first_day)
@@ -178,6 +179,15 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
             if key in self.reset or given.has_price(is_sale=key == "feed_in")
         ]
 
+    def _vacate(
+        self, office: Office, person: Person, history: SupplierHistory, today: date
+    ) -> SupplierHistory:
+        """Return the history without the entry that moves."""
+        if self.moved_from is None:
+            return history
+        earliest = find_first_day(office, person, self.moved_from, today)
+        return _delete_entry(history, self.moved_from, earliest, self._list_keys())
+
     def _change_history(self, history: SupplierHistory, first_day: date) -> SupplierHistory:
         keys = self._list_keys()
         if not keys and self.first_day:
@@ -200,10 +210,12 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
             history = history.replace_steps(key, steps | {first_day: prices})
         return history
 
-    def _store_prices(self, office: Office, person: Person, first_day: date) -> SupplierHistory:
+    def _store_prices(
+        self, office: Office, person: Person, first_day: date, today: date
+    ) -> SupplierHistory:
         stored = read_supplier_history(office.folder)[person.id]
         serial = 1 + max(stored.serial, read_record(office.view, person.id).serial)
-        history = self._change_history(stored, first_day)
+        history = self._change_history(self._vacate(office, person, stored, today), first_day)
         with write_database(office.folder) as db:
             save_supplier_history(db, person.id, history._replace(serial=serial))
         return history

@@ -13,6 +13,7 @@ from tests.support.trading_invoices import MILL, catch_up, report, start, trade
 from tests.unit.apps.web.member.member_client import browse, fill_window, read_form, switch_member
 
 from gridpact.apps.web.member import agent
+from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.supplier_prices import (
     SupplierHistory,
@@ -21,7 +22,8 @@ from gridpact.community.database.supplier_prices import (
     read_supplier_prices,
     save_supplier_history,
 )
-from gridpact.community.office import SETTINGS
+from gridpact.community.office import SETTINGS, Office
+from gridpact.core.errors import InputError
 
 PATH = "/me/trading"
 EVENING = "time_of_day=14:00-21:00 retail=40 network_fee=10"
@@ -65,7 +67,7 @@ def read_text(page, element_id):
 
 def read_prices(page):
     fields = read_form(page, "supplier")
-    del fields["request_id"]
+    del fields["request_id"], fields["shown"]
     return {name: values for name, values in fields.items() if any(values)}
 
 
@@ -103,10 +105,11 @@ def test_every_price_is_listed_and_stays_until_it_is_removed(own):
     with browse(own) as client:
         client.post(PATH, data={"retail": "27.5"})
         page = client.post(PATH, data={"retail": "35", "first_day": "2026-12-05"})
-        assert read_prices(page) == {"retail": ["27.5"]}
-        assert "29 November" in read_text(page, "holds-since")
+        assert read_prices(page) == {"retail": ["35"], "first_day": ["2026-12-05"]}
+        assert not read_text(page, "holds-since")
         assert list_removable(page) == ["retail 2026-11-29", "retail 2026-12-05"]
-        client.post(PATH, data={"retail": "26"})
+        fields = read_form(client.get(f"{PATH}?edit=2026-11-29"), "supplier")
+        client.post(PATH, data=fields | {"retail": "26"})
         assert list_retail(own) == {"2026-11-29": 260_000, "2026-12-05": 350_000}
         for _ in range(2):  # The second request comes from an outdated page.
             client.post(PATH, data={"remove": "retail 2026-12-05"})
@@ -119,6 +122,17 @@ def test_removing_a_price_that_has_applied_ends_it(settled, tmp_path):
         page = client.post(PATH, data={"remove": "retail 2026-11-29"})
     assert list(list_retail(folder).values()) == [300_000, None]
     assert "retail 2026-11-29" not in list_removable(page)
+
+
+def test_a_price_that_has_applied_does_not_move(settled, tmp_path):
+    folder = shutil.copytree(settled, tmp_path / "c")
+    with browse(folder) as client:
+        fields = read_form(client.get(f"{PATH}?edit=2026-11-29"), "supplier")
+        client.post(PATH, data=fields | {"retail": "31", "first_day": "2026-12-20"})
+    assert list_retail(folder) == {"2026-11-29": 300_000, "2026-12-20": 310_000}
+    moved = SetSupplierPrices("m1", 300_000, moved_from=date(2026, 11, 29))
+    with pytest.raises(InputError):
+        moved.plan(Office.open(folder), date(2026, 12, 3))
 
 
 def test_a_price_with_a_later_first_day_is_not_reported_as_unsigned(own):

@@ -21,6 +21,8 @@ from gridpact.community.tariffs.prices import Comparison
 from gridpact.core.errors import InputError
 
 MARCH, APRIL, MAY = (date(2026, month, 1) for month in (3, 4, 5))
+FEBRUARY, JUNE = date(2027, 2, 1), date(2027, 6, 1)
+"""Two days after today."""
 
 
 @pytest.fixture
@@ -128,6 +130,76 @@ def test_saving_the_form_again_keeps_earlier_prices(office):
         client.post("/me/supplier", data={"retail": "25", "first_day": str(MAY)})
         client.post("/me/supplier", data=read_form(client.get("/me/supplier"), "supplier"))
     assert list_entries(office) == [(date.min, 300_000, None), (MAY, 250_000, None)]
+
+
+def save(client, query="", **fields):
+    """Open the form, change some of its fields and save it."""
+    shown = read_form(client.get(f"/me/supplier{query}"), "supplier")
+    return client.post("/me/supplier", data=shown | fields)
+
+
+def test_hours_are_added_to_the_price_that_was_saved_for_that_day(office):
+    enter(office, "--retail", 28.5, "--retail-windows", "22:00-06:00 19")
+    day = str(FEBRUARY)
+    with browse(office.folder) as client:
+        save(client, retail="35", first_day=day, **fill_window("22:00", "06:00", 21))
+        save(client, first_day=day, **fill_window("17:00", "20:00", 42, "retail-1"))
+    assert list_entries(office) == [(date.min, 285_000, None), (FEBRUARY, 350_000, None)]
+    assert enter(office, "--from", day)["retail_windows"] == "22:00-06:00 21; 17:00-20:00 42"
+
+
+def test_todays_price_can_be_entered_for_a_later_day(office):
+    enter(office, "--retail", 25)
+    enter(office, "--retail", 30, "--from", FEBRUARY)
+    with browse(office.folder) as client:
+        save(client, retail="25", feed_in="6", first_day=str(FEBRUARY))
+    assert list_entries(office) == [(date.min, 250_000, None), (FEBRUARY, 250_000, 60_000)]
+
+
+@pytest.mark.parametrize(("day", "retail"), [(FEBRUARY, "26"), (date(2027, 4, 1), "25")])
+def test_a_price_that_the_form_did_not_show_is_replaced_only_on_the_second_save(
+    office, day, retail
+):
+    enter(office, "--retail", 30, "--from", FEBRUARY)
+    enter(office, "--retail", 25, "--from", JUNE)
+    before = list_entries(office)
+    with browse(office.folder) as client:
+        page = save(client, retail=retail, feed_in="6", first_day=str(day))
+        assert (page.status_code, list_entries(office)) == (422, before)
+        client.post("/me/supplier", data=read_form(page, "supplier"))
+    assert (day, int(retail) * 10_000, 60_000) in list_entries(office)
+
+
+@pytest.mark.parametrize("first_day", [MAY, FEBRUARY])
+def test_correcting_only_the_first_day_moves_the_price(office, first_day):
+    enter(office, "--retail", 25, "--feed-in", 7)
+    enter(office, "--retail", 30, "--from", first_day)
+    with browse(office.folder) as client:
+        save(client, first_day=str(JUNE))
+    assert list_entries(office) == [(date.min, 250_000, 70_000), (JUNE, 300_000, 70_000)]
+
+
+def test_edit_changes_its_own_row_and_a_new_price_adds_one(office):
+    enter(office, "--retail", 25)
+    enter(office, "--retail", 30, "--from", MARCH)
+    enter(office, "--retail", 35, "--from", FEBRUARY)
+    with browse(office.folder) as client:
+        save(client, f"?edit={date.min}", retail="24")
+        save(client, f"?edit={MARCH}", retail="31", first_day=str(APRIL))
+        save(client, retail="40", first_day=str(JUNE))
+    expected = {date.min: 240_000, APRIL: 310_000, FEBRUARY: 350_000, JUNE: 400_000}
+    assert {day: retail for day, retail, _ in list_entries(office)} == expected
+
+
+def test_the_way_back_from_a_question_keeps_the_typed_values(office):
+    enter(office, "--retail", 25, "--from", MAY)
+    typed = {"retail": "28", **fill_window("22:00", "06:00", 19), "retail-0-weekdays": "sun"}
+    with browse(office.folder) as client:
+        question = lxml.html.fromstring(save(client, **typed).text)
+        (back,) = question.xpath("//main//form//a/@href")
+        fields = read_form(client.get(back), "supplier")
+    assert {name: fields[name][0] for name in typed} == typed
+    assert list_entries(office) == [(MAY, 250_000, None)]
 
 
 def test_removing_a_price_keeps_its_other_days_and_the_other_price(office):

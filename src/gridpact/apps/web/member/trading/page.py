@@ -164,7 +164,7 @@ def _render_page(
         if limits and "buy_quote" in limits.prices:
             values["default_quotes"] = read_default_quotes(context)
         if agent and (terms := find_supplier_terms(context)):
-            values |= describe_supplier(context, terms, agent)
+            values |= describe_supplier(request, terms, agent)
         if context.folder.community and has_standings(context.community.read().office):
             values |= describe_own_standing(request, PATH)
         if context.folder.has_elections:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from gridpact.apps.web.framework.request_context import get_context
 from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.member.supplier_form import describe_supplier_form, list_common_prices
 from gridpact.apps.web.member.trading.supplier_effect import read_effect
@@ -27,7 +28,7 @@ from gridpact.ledger.rules.own_prices import do_prices_bind
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gridpact.apps.web.framework.request_context import RequestContext
+    from gridpact.apps.web.framework.request_context import RequestContext, WebRequest
     from gridpact.apps.web.member.agent import Agent
     from gridpact.community.database.supplier_prices import SupplierHistory
     from gridpact.community.member_types import Person
@@ -53,8 +54,9 @@ def find_supplier_terms(context: RequestContext) -> MarketTerms | None:
     return find_binding_terms(context.community.read().office.view)
 
 
-def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent) -> dict[str, Any]:
+def describe_supplier(request: WebRequest, terms: MarketTerms, agent: Agent) -> dict[str, Any]:
     """Return the template's values for the form, the state of the prices and their effect."""
+    context = get_context(request)
     snapshot = context.community.read()
     office = snapshot.office
     person = require_person(context)
@@ -82,7 +84,7 @@ def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent)
     with suppress(InputError):  # A missing tax rate must not take the whole page away.
         common = list_common_prices(context, next_day)
     return {
-        **describe_supplier_form(context, person),
+        **describe_supplier_form(request, person),
         "common": common,
         "has_prices": has_prices,
         "is_unsigned": is_unsigned,
