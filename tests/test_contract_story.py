@@ -25,4 +25,4 @@ def test_one_roof_supplies_three_buyers(server: Server) -> None:
         assert call("verify", path, "--root", code).code == 0, path
     for path, code in files[:6]:
         result = call("verify", double_energy(path, code), "--root", code)
-        assert (result.code, "REFUSED" in result.err) == (1, True), path
+        assert (result.code, "rejected" in result.err) == (1, True), path

@@ -46,13 +46,14 @@ SUBMIT = """async ([content, code]) => {
     new MutationObserver(resolve).observe(result, { childList: true });
     file.form.requestSubmit();
   });
-  return [result.querySelector(".verdict").classList[1], result.textContent];
+  const tone = result.querySelector(".verdict").classList[1];
+  return [tone, result.querySelector(".open") !== null, result.textContent];
 }"""
 
 
 class Verdict(NamedTuple):
     tone: str
-    """`proved`, `partly` or `refused`."""
+    """`proved`, `partly` or `refused`: how much of the document its proof shows."""
     output: str
     page_text: str
 
@@ -69,11 +70,16 @@ def check(browser, tmp_path_factory):
         pdf = pdf or page_with(files)
         code = record_hash(read_record(read_proof(files[PROOF]).record)).hex()
         (folder / "x.pdf").write_bytes(pdf)
-        done = call("verify", folder / "x.pdf", "--root", code)
-        tone, text = page.evaluate(SUBMIT, [b64encode(pdf).decode(), code])
-        expected = {"proved": (0, "proof ok"), "partly": (0, "proof incomplete")}.get(tone, (1, ""))
-        assert (done.code, done.out.partition(":")[0]) == expected, (text, done)
-        return Verdict(tone, done.out, text)
+        done = call("verify", folder / "x.pdf", "--root", code, "--json")
+        result, has_open_part, text = page.evaluate(SUBMIT, [b64encode(pdf).decode(), code])
+        expected = {"unconfirmed": (0, "not confirmed"), "rejected": (1, "rejected")}[result]
+        assert (done.code, done.json["result"]) == expected, (text, done)
+        if done.code:
+            return Verdict("refused", "", text)
+        assert not (has_open_part and done.json["complete"])
+        tone = "proved" if done.json["complete"] else "partly"
+        assert has_open_part or tone == "proved" or done.json["recipient"]["status"] != "confirmed"
+        return Verdict(tone, done.json["text"], text)
 
     yield check_files
     page.close()
@@ -169,7 +175,7 @@ def test_each_number_of_the_stored_form_is_checked_or_not_in_the_verdict(documen
     assert lines | settled <= rejected - ignored
 
 
-def test_a_forged_row_that_adds_up_is_proved_only_if_the_verdict_excludes_it(documents, check):
+def test_a_forged_row_that_adds_up_is_proved_only_if_the_ledger_lacks_its_kind(documents, check):
     for document, files in documents:
         for position, line in enumerate(document.lines):
             if 0 < position < len(document.lines) - 2:  # A correction has a line for each day.
@@ -181,19 +187,14 @@ def test_a_forged_row_that_adds_up_is_proved_only_if_the_verdict_excludes_it(doc
                 verdict = check(drop_stored_form(files) | {XML: xml})
                 if line.is_on_ledger and is_provable:
                     assert verdict.tone != "proved", (document.number, added)
-                elif added is dear:
-                    assert "NOT cover the office's fees" in verdict.output
-                    assert "not in the proof" in verdict.page_text
 
 
 @pytest.mark.parametrize("documents", ["sharing"], indirect=True)
-def test_an_invented_debt_is_rejected_or_named_as_unchecked(documents, check):
+def test_an_invented_debt_is_rejected_or_not_confirmed(documents, check):
     document, files = documents[0]
     files = files | {XML: write_xml(replace(document, account_cents=-90_000))}
     assert check(files).tone == "refused"
-    verdict = check(drop_stored_form(files))
-    assert f"amount due of {document.total_cents / 100 + 900:.2f}" in verdict.output
-    assert "These are not checked" in verdict.page_text
+    assert check(drop_stored_form(files)).output.startswith("not confirmed")
 
 
 @pytest.mark.parametrize("documents", ["sharing"], indirect=True)

@@ -150,14 +150,15 @@ def test_forgeries_are_refused_for_the_reason_that_verify_names(
         path.write_bytes(data)
         result = call("verify", path, "--root", code)
         reason, _ = check_file(page, data, code)
-        message = page.locator("#result dd").text_content() or "nothing"
         assert (name, result.code > 0, reason != "") == (name, True, True)
-        assert f": {beginning(message)}" in result.err, name
+        if not page.locator(".prompt").count():  # It asks for another code.
+            message = page.locator("#result dd").text_content() or "nothing"
+            assert f": {beginning(message)}" in result.err, name
 
 
 def test_a_photo_is_not_called_a_forgery(issued: Invoices, page: Page) -> None:
     assert check_file(page, b"\x89PNG\r\n\x1a\n", issued.code)[0] == "no-pdf"
-    assert page.locator(".verdict.unchecked").count() == 1
+    assert page.locator(".verdict.unconfirmed").count() == 1
 
 
 def write_objects(objects: list[bytes]) -> bytes:
@@ -195,8 +196,7 @@ def test_invoices_in_sellers_names_are_proved_and_a_changed_gift_is_not(
     code = read_bills(office, PERIOD)[-1].documents[0].check_code
     assert len(paths) == 4
     for path in paths.values():
-        reason, text = check_file(page, path.read_bytes(), code)
-        assert (reason, "The energy in this PDF's data matches" in text) == ("", True)
+        assert check_file(page, path.read_bytes(), code)[0] == ""
     for old, new, expected in (
         (">8.000<", ">8.001<", "other-quantity"),
         ("-m1-", "-m5-", "forged"),
@@ -213,12 +213,12 @@ def test_invoices_in_sellers_names_are_proved_and_a_changed_gift_is_not(
 def test_the_page_checks_who_confirmed_the_readings(page, browser, pool, issued, tmp_path) -> None:
     path, code = pool.submit(witnessed_invoices.invoice_november, tmp_path).result()
     assert check_file(page, path.read_bytes(), code)[0] == ""
-    confirmed, released = page.locator("#result .readings").all_inner_texts()
+    confirmed, released = page.locator("#result .readings").all_text_contents()
     assert ("validator-2" in confirmed, "validator-3" in released) == (True, True)
     for data, reason in witnessed_invoices.list_forgeries(path):
         assert check_file(page, data, code)[0] == reason
     check_file(page, issued.file(1).read_bytes(), issued.code)
-    assert "but the office" in page.inner_text("#result .readings")
+    assert "but the office" in page.text_content("#result .readings")
     with browser.new_context() as context:
         saved = context.new_page()
         for checker in list_released_checkers():
@@ -296,7 +296,6 @@ def test_every_checker_proves_all_energy_of_a_short_correction(
             page.goto(checker.as_uri())
             data = trading.find_pdf(office.folder, document).read_bytes()
             assert check_file(page, data, document.check_code)[0] == ""
-            assert page.locator(".verdict.proved").count() == 1
             parts = 1 + any(not document.is_correction(line) for line in document.lines)
             assert (page.locator(".yes").count(), page.locator(".open").count()) == (parts, 0)
         # The same page notices a correction that the ledger does not have.
@@ -307,7 +306,7 @@ def test_every_checker_proves_all_energy_of_a_short_correction(
         forged = Sent.document(data, document.check_code)
         forged.xml = write_xml(dataclasses.replace(document, lines=(raised, *others))).decode()
         check_file(page, forged.file(), document.check_code)
-        assert page.locator(".verdict.proved").count() == 0
+        assert page.locator(".rejected, .open").count() > 0
 
 
 def test_an_invoice_in_francs_with_prices_by_time_of_day_is_proved(
@@ -330,7 +329,7 @@ def test_the_items_of_a_market_are_proved_and_cannot_be_changed(
         (document,) = trading.list_documents(folder, member)
         code = document.check_code
         reason, text = check_file(page, trading.find_pdf(folder, document).read_bytes(), code)
-        assert (reason, "any grid or market charges" in text) == ("", True)
+        assert (reason, "certificates, fees and penalties" in text) == ("", True)
         changed = trading.raise_line(folder, document, document.lines[-1])
         assert check_file(page, changed, code)[0] == "other-charges"
 
@@ -446,11 +445,11 @@ def test_removing_any_check_changes_the_result_for_a_forgery(
 
 
 SHOWN = {
-    1: ["The energy in this PDF's data matches", "Invoice 2026-0001", "30.30\N{NO-BREAK SPACE}€"],
-    2: ["The records have no energy", "Invoice 2026-0002", "Sun GmbH", "1.50"],
-    3: ["The energy in this PDF's data matches", "Credit note 2026-0003", "Sun GmbH", "24.00"],
+    1: ["Invoice 2026-0001", "30.30\N{NO-BREAK SPACE}€"],
+    2: ["Invoice 2026-0002", "Sun GmbH", "1.50"],
+    3: ["Credit note 2026-0003", "Sun GmbH", "24.00"],
     4: ["takes back 2026-0001 in full", "Cancellation 2026-0004", "Ada Moser", "in the records"],
-    5: ["Not everything is proved", "in place of 2026-0001", "records: 28.80", "proof: -4.80"],
+    5: ["in place of 2026-0001", "records: 28.80", "proof: -4.80"],
 }
 """Expected English text for each invoice number."""
 
@@ -460,7 +459,7 @@ def test_documents_are_proved_in_words(issued: Invoices, page: Page) -> None:
     for number, words in SHOWN.items():
         result = call("verify", issued.file(number), "--root", issued.code)
         reason, text = check_file(page, issued.file(number).read_bytes(), issued.code)
-        assert (result.code, reason) == (0, "")
+        assert (result.code, reason, page.locator(".unconfirmed").count()) == (0, "", 1)
         figures = re.findall(r"-?\d+\.\d\d\b|\d+(?=\.000 kWh)", result.out)
         wanted = [*words, "November 2026", *figures]
         assert [word for word in wanted if word not in text] == []
@@ -500,7 +499,7 @@ def test_a_saved_proof_reads_as_verify_prints_it(
         reason, text = check_file(page, path.read_bytes(), root)
         assert (result.code, reason) == (0, "")
         if "m9" in name:
-            assert "there is no bill of m9 for 2026-11" in text
+            assert "There is no bill of m9 for 2026-11" in text
         else:
             assert "you get 22.50 EUR" in result.out
             assert "You get22.50\N{NO-BREAK SPACE}€" in text
@@ -548,9 +547,7 @@ def test_only_the_page_of_a_server_connects_and_only_to_it(
         served.keyboard.type(issued.code.replace(" ", ""))
         assert served.input_value("#code") == issued.code
         served.keyboard.press("Enter")
-        assert "Der Strom in den Daten dieser PDF-Datei stimmt" in served.inner_text(
-            "#result:not([hidden])"
-        )
+        assert "Nicht bestätigt" in served.inner_text("#result:not([hidden])")
         with server({}) as (elsewhere, others):
             assert served.evaluate(fetched, elsewhere) is False
             assert others == []
@@ -572,7 +569,7 @@ def test_the_checker_gives_no_verdict_without_web_crypto(
     assert page.evaluate("crypto.subtle === undefined")
     data = issued.file(1).read_bytes()
     assert check_file(page, data, issued.code)[0] == "no-crypto"
-    assert page.locator("#result .unchecked").count() == 1
+    assert page.locator("#result .prompt").count() == 1
     page.select_option("#language", "de")
     assert "als Datei" in page.inner_text("#result")
     context.close()

@@ -36,7 +36,7 @@ def test_a_decision_is_verified_offline_and_a_forged_one_refused(tmp_path: Path)
     proof.write_text(json.dumps(forged))
     done = call("verify", proof, "--validators", reader)
     assert done.code == 1
-    assert "REFUSED" in done.err
+    assert "rejected" in done.err
 
 
 def test_a_finished_run_leaves_bills_that_its_validators_signed(tmp_path: Path) -> None:

@@ -184,6 +184,11 @@ def test_a_guest_tries_to_break_the_ledger(start_demo, browser):
     demo = start_demo()
     homes = locate_validators(demo.folder)
     page = browser.new_page(viewport={"width": 390, "height": 900})
+    page.goto(f"{demo.address}/check")
+    page.click(".advice a")
+    assert "Town" in page.inner_text(".voucher")
+    query = {"ledger": "0" * 64, "height": "1", "block_hash": "0" * 64, "time_s": "1"}
+    assert "finding" in page.request.get(f"{page.url}/block", params=query).json()
     page.goto(f"{demo.address}/network")
 
     def press(button):

@@ -174,4 +174,4 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
         run("ledger", "prove", folder / LEDGER, "--state", f"bill/m1/{PERIOD}", "-o", proof)
         assert "proof ok" in run("verify", proof, "--root", report["record_hash"])
     invoice = shutil.copy(office / "documents" / PERIOD / f"{invoices['m1'].number}.pdf", tmp_path)
-    assert "proof ok" in run("verify", invoice, "--root", invoices["m1"].check_code)
+    assert "fits the check code" in run("verify", invoice, "--root", invoices["m1"].check_code)

@@ -36,13 +36,13 @@ def phone(browser: Browser) -> Iterator[Page]:
     context.close()
 
 
-def perform_steps(phone: Page, actions: Iterable[tuple[str, str, str]], code: str = "") -> None:
-    """Perform a section's steps; `code` replaces the check code, which differs in each run."""
+def perform_steps(phone: Page, actions: Iterable[tuple[str, str, str]]) -> None:
+    """Perform a section's steps."""
     for label, text, expected in actions:
         if expected:
             phone.get_by_text(expected).first.wait_for()
         elif text:
-            phone.get_by_label(label).fill(code or text)
+            phone.get_by_label(label).fill(text)
         else:
             button = phone.get_by_role("button", name=label, exact=True)
             link, summary = phone.get_by_role("link", name=label), phone.locator("summary")
@@ -62,7 +62,7 @@ def test_a_member_sees_its_energy_and_checks_its_invoice(sonnfeld: Path, phone: 
         assert phone.evaluate("navigator.clipboard.readText()") == invoice.reference
         perform_steps(phone, steps(PAGE, "Get your statements"))
         perform_steps(phone, steps(PAGE, "Change your details"))
-        perform_steps(phone, steps(PAGE, "Check your invoice"), invoice.check_code)
+        perform_steps(phone, steps(PAGE, "Check your invoice"))
     site.accounts.close()
 
 

@@ -46,8 +46,8 @@ from gridpact.node.membership.community_accounts import COMMUNITY_ACCOUNTS
 INVOICE, SET_OFF, CREDIT_NOTE, CANCELLATION, REPLACEMENT = (f"2026-000{n}" for n in range(1, 6))
 DIRECT, THROUGH_ORGANISER = "2026-m1-0001", "2026-m5-0001"
 PAY = "Pay this amount"
-EXIT_CODES = {"proved": 0, "refused": 1, "withheld": 2, "unchecked": 2, "partly": 2}
-"""The exit code of `verify` for each colour of the page's box."""
+EXIT_CODES = {"confirmed": 0, "rejected": 1, "unconfirmed": 2}
+"""The exit code of `verify` for each result of the page."""
 
 
 class Result(NamedTuple):
@@ -187,14 +187,14 @@ def test_a_visitor_tells_a_true_invoice_from_forged_ones(browser, tmp_path):
     partner, honest, from_backup = run_elsewhere(print_invoices, tmp_path)
     files = read_files(honest)
     renamed = files | {XML: files[XML].replace(b"Ada Moser", b"Eva Moser")}
-    stripped = {name: data for name, data in renamed.items() if name != RECIPIENT}
+    stripped = {name: data for name, data in files.items() if name != RECIPIENT}
     with open_checker(browser, partner) as checker:
         page, requests = checker.page, []
         page.on("request", lambda request: requests.append((request.url, request.post_data)))
         result = checker.check(honest)
-        assert result.tone == "proved"
+        assert result.tone == "confirmed"
         assert "kWh" not in result.text  # A witness has confirmed the readings.
-        assert "Ada Moser" in page.inner_text(".recipient")
+        assert "Ada Moser" in page.text_content(".recipient")
         ((url, body),) = requests
         fields = {"ledger", "height", "block_hash", "time_s", "last_day", "bill", "last_line"}
         fields |= {"total_nano", "currency", "number", "due", "document_hash", "account"}
@@ -202,13 +202,12 @@ def test_a_visitor_tells_a_true_invoice_from_forged_ones(browser, tmp_path):
         _, credit_note = max(read_pdfs(partner.parents[1] / "c").items())
         result = checker.check(credit_note)
         assert ("You receive" in result.text, PAY in result.text) == (True, False)
-        assert checker.check(from_backup)[:2] == ("refused", "other-block")
-        assert checker.check(page_with(renamed))[:2] == ("refused", "other-recipient")
-        result = checker.check(page_with(stripped))
-        assert (result.tone, PAY in result.text) == ("partly", False)
-        assert checker.check(b"\xff\xd8\xff\xe0 a photo")[:2] == ("unchecked", "no-pdf")
+        assert checker.check(from_backup)[:2] == ("rejected", "other-block")
+        assert checker.check(page_with(renamed))[:2] == ("rejected", "other-recipient")
+        assert checker.check(page_with(stripped))[:2] == ("unconfirmed", "no-recipient")
+        assert checker.check(b"\xff\xd8\xff\xe0 a photo")[:2] == ("unconfirmed", "no-pdf")
         page.context.set_offline(True)
-        assert checker.show(honest)[:2] == ("unchecked", "no-answer")
+        assert checker.show(honest)[:2] == ("unconfirmed", "no-answer")
 
 
 def test_only_an_invoice_whose_total_is_due_says_pay(browser, issued):
@@ -219,21 +218,21 @@ def test_only_an_invoice_whose_total_is_due_says_pay(browser, issued):
         )
         # The partner has never seen these, as if a restored backup of the office had printed them.
         for number in (CANCELLATION, REPLACEMENT):
-            assert checker.check(pdfs[number])[:2] == ("unchecked", "not-yet")
+            assert checker.check(pdfs[number])[:2] == ("unconfirmed", "not-yet")
     # 240 kWh at 12 ct and a fee of 2, with 20 % VAT.
     for value in (PAY, "36.96", ACCOUNT, make_reference(INVOICE), "240kWh", "Ada Moser"):
         assert re.sub(r"\s", "", value) in re.sub(r"\s", "", invoice.text)
-    assert (invoice.tone, invoice.unconfirmed) == ("proved", set())
+    assert (invoice.tone, invoice.unconfirmed) == ("confirmed", set())
     for result in (set_off, credit_note):
-        assert (result.tone, result.unconfirmed) == ("proved", {"set-off"})
+        assert (result.tone, result.unconfirmed) == ("confirmed", {"set-off"})
         assert (PAY in result.text, ACCOUNT[:4] in result.text) == (False, False)
     with open_checker(browser, partners["corrected"]) as checker:
         cancelled, cancellation, replacement = (
             checker.check(pdfs[number]) for number in (INVOICE, CANCELLATION, REPLACEMENT)
         )
-    assert (cancelled[:2], PAY in cancelled.text) == (("withheld", "cancelled"), False)
-    assert (cancellation.tone, PAY in cancellation.text) == ("proved", False)
-    assert (replacement.tone, PAY in replacement.text) == ("proved", True)
+    assert (cancelled[:2], PAY in cancelled.text) == (("unconfirmed", "cancelled"), False)
+    assert (cancellation.tone, PAY in cancellation.text) == ("confirmed", False)
+    assert (replacement.tone, PAY in replacement.text) == ("confirmed", True)
 
 
 @clock_at(community_folder.TODAY)
@@ -280,7 +279,7 @@ def erase_invoiced_member(parent):
 def test_an_erased_member_is_not_told_to_try_again(browser, tmp_path):
     partner, pdf = run_elsewhere(erase_invoiced_member, tmp_path)
     with open_checker(browser, partner) as checker:
-        assert checker.check(pdf)[:2] == ("unchecked", "erased")
+        assert checker.check(pdf)[:2] == ("unconfirmed", "erased")
 
 
 def test_no_reprint_of_an_invoice_is_confirmed(browser, issued):
@@ -304,10 +303,10 @@ def test_the_account_is_in_the_box_only_if_the_partner_states_it(browser, issued
     partner = copy / partners["sharing"].relative_to(folders)
     with open_checker(browser, partner) as checker:
         (partner / COMMUNITY_ACCOUNTS).write_text(OTHER_ACCOUNT)
-        assert checker.check(pdfs[INVOICE])[:2] == ("withheld", "other-account")
+        assert checker.check(pdfs[INVOICE])[:2] == ("unconfirmed", "other-account")
         (partner / COMMUNITY_ACCOUNTS).unlink()
         result = checker.check(pdfs[INVOICE])
-    assert (result.tone, result.unconfirmed) == ("proved", {"account"})
+    assert (result.tone, result.unconfirmed) == ("confirmed", {"account"})
     assert (PAY in result.text, ACCOUNT[:4] in result.text) == (True, False)
 
 
@@ -347,11 +346,11 @@ def test_a_change_that_is_not_rejected_leaves_the_green_box(browser, issued, com
     partners, pdfs = issued
     with open_checker(browser, partners[community]) as checker:
         honest = checker.check(pdfs[number])
-        assert (honest.tone, "account" in honest.unconfirmed) == ("proved", False)
+        assert (honest.tone, "account" in honest.unconfirmed) == ("confirmed", False)
         assert ("number" in honest.unconfirmed) == (community == "contracts")
         tones = set()
         for change, files in change_one_value(read_files(pdfs[number])):
             result = checker.check(page_with(files))
             tones.add(result.tone)
-            assert result.tone != "proved" or result.text == honest.text, change
-    assert {"proved", "refused"} <= tones
+            assert result.tone != "confirmed" or result.text == honest.text, change
+    assert {"confirmed", "rejected"} <= tones

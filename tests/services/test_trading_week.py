@@ -260,4 +260,4 @@ def test_members_trade_through_kills_and_get_invoices(tmp_path, processes, reque
     issued = json.loads((documents / "issued.json").read_text("utf-8"))
     invoice = next(entry for entry in issued if entry["member"] == "m1")["documents"][0]
     copy = shutil.copy(documents / f"{invoice['number']}.pdf", tmp_path)
-    assert "proof ok" in run("verify", copy, "--root", invoice["check_code"])
+    assert "fits the check code" in run("verify", copy, "--root", invoice["check_code"])

@@ -449,7 +449,7 @@ def test_a_document_proves_its_bill_to_whoever_has_the_neighbours_code(office: O
         for text in (code, code[::-1])
     )
     assert good.exit_code == 0
-    assert good.output.splitlines()[2:-2] == [
+    assert good.output.splitlines()[1:-1] == [
         "2026-0001 of Ada Moser:",
         "  energy 28.80 + fee 1.50 = 30.30 EUR in the PDF's data",
         "the ledger has these amounts, for its member m1 in 2026-11:",

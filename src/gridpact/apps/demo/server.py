@@ -71,6 +71,7 @@ def open_village_site(village: Village) -> Site:
     from gridpact.apps.sites.folder import open_site
     from gridpact.apps.web.demo.faults import FAULTS
     from gridpact.apps.web.health import health_route
+    from gridpact.apps.web.public.invoice_check import DEMO_PARTNER_CHECK
     from gridpact.community.office import KEY
     from gridpact.node.signer.keyfile import unlock
     from gridpact.operations.service import NodeService
@@ -78,5 +79,5 @@ def open_village_site(village: Village) -> Site:
     site = open_site(village.folder, unlock(village.folder / KEY), is_demo=True)
     parts = [*site.parts, health_route(NodeService(village.folder))]
     if village.faults is not None:
-        parts.append(FAULTS)
+        parts += [FAULTS, DEMO_PARTNER_CHECK]
     return replace(site, parts=parts, is_preparing=village.is_preparing, faults=village.faults)

@@ -27,6 +27,7 @@ from gridpact.lab.demo_village.village import (
 )
 from gridpact.ledger.rules.genesis import Rehearsal
 from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.membership.community_accounts import COMMUNITY_ACCOUNTS
 from gridpact.node.membership.settings import NODE, read_settings
 from gridpact.node.replica import write_settings
 from gridpact.node.signer.keyfile import unlock
@@ -51,6 +52,7 @@ They put forecasts and settlement at night, when the work delays no visitor's tr
 the import and the witness two real minutes.
 """
 
+_IBAN = build_iban(1000)
 _SETTINGS = f"""\
 name = "{NAME}"
 country = "DE"
@@ -69,7 +71,7 @@ street = "Kirchgasse 1"
 post_code = "{POST_CODE}"
 town = "{TOWN}"
 tax_number = "000/000/00000"
-iban = "{build_iban(1000)}"
+iban = "{_IBAN}"
 creditor_id = "DE98ZZZ09999999999"
 email = "office@sonnfeld.example"
 """
@@ -117,6 +119,8 @@ def create_village(
     create_community(folder, settings, founding, None, partial(_finish_folder, preset))
     for home in locate_validators(folder).values():
         write_settings(home, replace(read_settings(home), one_way_ms=preset.one_way_ms))
+        if home != folder:
+            (home / COMMUNITY_ACCOUNTS).write_text(_IBAN, encoding="utf-8")
 
 
 def _finish_folder(preset: Preset, folder: Path) -> None:

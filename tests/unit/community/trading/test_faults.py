@@ -29,7 +29,9 @@ def invoice(folder, period):
     """Close a period, and return the Wh on each member's latest document."""
     run("community", "close", folder, period, "--accept", "market_estimates")
     latest = [list_documents(folder, member)[-1] for member in ("m1", "m2", "m3")]
-    assert "proof ok" in run("verify", find_pdf(folder, latest[0]), "--root", latest[0].check_code)
+    assert "fits the check code" in run(
+        "verify", find_pdf(folder, latest[0]), "--root", latest[0].check_code
+    )
     return [document.energy_wh for document in latest]
 
 

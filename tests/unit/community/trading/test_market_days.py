@@ -170,7 +170,7 @@ def test_the_invoices_are_as_previewed_and_verify_offline(folder):
     for document in (invoice, credit_note):
         path = find_pdf(folder, document)
         assert broken_rules(get_xml_from_pdf(path.read_bytes())[1]) == []
-        assert "proof ok" in run("verify", path, "--root", document.check_code)
+        assert "fits the check code" in run("verify", path, "--root", document.check_code)
     for line, part in ((invoice.lines[0], "the energy"), (invoice.lines[-1], "market charges")):
         (path := folder / "changed.pdf").write_bytes(raise_line(folder, invoice, line))
         assert f"{part} on 2026-0004 is" in call("verify", path, "--root", invoice.check_code).err

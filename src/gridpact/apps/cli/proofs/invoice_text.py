@@ -34,23 +34,8 @@ if TYPE_CHECKING:
 
 XML = "factur-x.xml"
 _FURTHER_PROOFS = (".source-bill.json", ".provenance.json")
-_SOME_LEDGER = (
-    "the document follows from SOME ledger with this check code; the office prints the code, so "
-    "only a partner's page, --validators or --parent shows that it is your community's ledger"
-)
-_NO_LEDGER = (
-    "the total and the account are NOT confirmed; only a partner's ledger or page shows them, and "
-    "that the bill was complete in that block"
-)
-_PAGE_UNCHECKED = "the printed page is NOT checked, so compare it with these values"
-_UNCHECKED = (
-    "the proof does NOT cover the office's fees, the VAT rates, or the amount due of {due} "
-    "{currency}\n" + _PAGE_UNCHECKED
-)
-_MAYBE_REMOVED = (
-    "this may be another member's energy; only a partner's ledger or page shows whether the "
-    "document should carry a proof of its recipient"
-)
+_ADVICE = "to have it confirmed, check it on the page /check of your community or of a partner"
+_COMPARE_PAGE = "compare the printed page with these values, which come from the PDF's data"
 
 
 def print_verified_invoice(
@@ -90,7 +75,8 @@ def print_verified_invoice(
     claim = build_document_claim(data, entry.statement.key, files.get(STORED_FORM))
     facts = entry.facts | {"readings": comparison.readings.to_json()}
     facts["recipient"] = {"status": recipient.status, "since_s": recipient.since_s}
-    heading, trust = entry.heading, entry.texts if anchor else [_SOME_LEDGER]
+    evidence = "its energy is in an anchored block" if anchor else "its energy fits the check code"
+    trust = entry.texts
     proved = read_proof(proof)
     genesis = genesis_from_bytes(proved.genesis) if proved.genesis else None
     needs_recipient = False
@@ -104,11 +90,7 @@ def print_verified_invoice(
         needs_recipient = confirmation.needs_recipient
         confirmed = confirmation.confirmed
         facts["trusted"], genesis = confirmation.evidence, genesis or confirmation.genesis
-        heading, trust = _describe_trust(confirmation, validators, record.height)
-        if recipient.status == "unproved":
-            heading += ", but the recipient is NOT confirmed"
-            trust += [] if confirmation.evidence == "ledger" else [_MAYBE_REMOVED]
-    has_partners = genesis is not None and len(genesis.validators) > 1
+        evidence, trust = _describe_signers(confirmation, validators, record.height)
     # Without this, a forger would remove the attachment that contradicts it.
     needs_recipient |= genesis is not None and has_identities_from_start(genesis)
     lacks_recipient = needs_recipient and recipient.status == "unproved"
@@ -116,25 +98,33 @@ def print_verified_invoice(
         raise UnconfirmedError(recipient.texts[0])
     is_partial = lacks_recipient or recipient.status == "changed" or not comparison.is_complete
     facts["complete"] = not is_partial
-    limit = _UNCHECKED.format(due=data.due, currency=data.currency)
     unchecked = ["fees", "vat_rates", "due"]
-    if has_ledger and not is_partial:
+    if has_ledger:
+        facts["document"] = Status.ISSUED
+    if validators and has_ledger and not is_partial:
         is_proved = recipient.status == "confirmed" and bool(parse_seller(entry.statement.key))
         values = describe_values(data, claim, confirmed, comparison, is_seller_proved=is_proved)
         facts |= {"confirmed": values.confirmed, "unconfirmed": values.unconfirmed}
-        trust += values.texts
-        limit = _PAGE_UNCHECKED
         unchecked = [*values.unconfirmed]
-    if has_ledger:
-        facts["document"] = Status.ISSUED
-    texts = [f"proof {'incomplete' if is_partial else 'ok'}: {heading}", *trust, *comparison.texts]
-    if validators or has_partners or recipient.status != "unproved":
-        texts += recipient.texts
-    texts.append(limit)
+        facts["result"] = "confirmed"
+        party = "the office" if (validators / SETTINGS).exists() else "the partner"
+        texts = [f"confirmed by {party} whose ledger is in {validators}", *values.texts]
+        texts += [*comparison.texts, *recipient.texts, _COMPARE_PAGE]
+    else:
+        facts["result"] = "not confirmed"
+        reason = f"{evidence}, which does not show that it was issued"
+        if is_partial:
+            reason = "its proof does not cover all that it states"
+        texts = [f"not confirmed: {reason}", *trust, *comparison.texts]
+        if lacks_recipient or recipient.status == "changed":
+            texts += recipient.texts
+        if not has_ledger:
+            texts.append(_ADVICE)
+    lacks_ledger = validators is not None and not has_ledger
     doubts = {
-        "ledger": _SOME_LEDGER in trust,
-        "total": _NO_LEDGER in trust,
-        "account": _NO_LEDGER in trust,
+        "ledger": not is_ledger_known,
+        "total": lacks_ledger,
+        "account": lacks_ledger,
         "recipient": recipient.status != "confirmed",
         "page": True,
     }
@@ -161,15 +151,10 @@ def _complete_code(code: str, block_hash: bytes) -> bytes:
     return block_hash
 
 
-def _describe_trust(confirmation: Confirmation, home: Path, height: int) -> tuple[str, list[str]]:
-    """Return the heading of a confirmed document, and the lines that say what was trusted."""
-    if (home / SETTINGS).exists():
-        source = f"{home} is the office's own folder, so this check trusts the office"
-    else:
-        source = f"this counts only if you have {home} from a partner, and not from the office"
+def _describe_signers(confirmation: Confirmation, home: Path, height: int) -> tuple[str, list[str]]:
+    """Return what a commit proof shows, and the lines that name its signers."""
     if confirmation.evidence == "ledger":
-        return f"the ledger in {home} has block {height}", [source]
+        return "", []
     founders = ", ".join(validator.party for validator in confirmation.genesis.validators)
     signers = f"they are the founders in {home} ({founders}), or successors that these admitted"
-    limits = [] if confirmation.confirmed else [_NO_LEDGER]
-    return f"a quorum of validators signed the state of block {height}", [signers, source, *limits]
+    return f"a quorum of validators signed its energy in block {height}", [signers]

@@ -63,7 +63,7 @@ def describe_values(
         "due": "" if claim.cancels else f"the amount due of {data.due} {claim.currency}",
         "account": account and f"the account {account}",
     }
-    texts = ["confirmed, and not cancelled on that ledger:"]
+    texts = ["issued, and not cancelled:"]
     texts += [f"  {values[name]}" for name in confirmed if name != "due"]
     if "due" in confirmed and claim.total_nano < 0:
         payee = f" to {account}" if "account" in confirmed else ""
@@ -77,6 +77,6 @@ def describe_values(
         texts.append(f"  {energy} kWh were billed; compare them with your grid operator's portal")
     unconfirmed = [name for name, text in values.items() if text and name not in confirmed]
     if unconfirmed:
-        texts.append("NOT confirmed, only stated by the office:")
+        texts.append("according to the office alone:")
         texts += [f"  {values[name]}" for name in unconfirmed]
     return ConfirmedValues(list(confirmed), unconfirmed, texts)

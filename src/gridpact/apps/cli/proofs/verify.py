@@ -25,7 +25,6 @@ PAGE = b"%PDF-"
 """Marker at the start of a community's PDF documents, which embed a proof."""
 _PICTURE = re.compile(rb"\xff\xd8\xff|\x89PNG|GIF8|II\*\0|MM\0\*|RIFF....WEBP|....ftyp", re.DOTALL)
 """The start of a JPEG, PNG, GIF, TIFF, WebP or HEIC file."""
-_REFUSED = "proof REFUSED: "
 _ASK_A_PARTNER = (
     "Check the PDF on the page /check of a partner that runs a validator. Get its address from "
     "that partner, and not from the office."
@@ -45,8 +44,7 @@ def verify(
         typer.Option(
             help="Block hash (64 hexadecimal digits) from a source that you trust. `ledger prove` "
             "prints it, and `ledger audit` prints that of the last block. For a PDF, give its "
-            "check code, which shows only that it follows from some ledger with that code. Omit "
-            "it with --parent or --validators."
+            "check code. Omit it with --parent or --validators."
         ),
     ] = "",
     validators: Annotated[
@@ -76,8 +74,9 @@ def verify(
 ) -> None:
     """Verify a proof without its ledger, and print its contents.
 
-    The exit code is 1 if the proof is invalid, and 2 if the given files cannot confirm it or
-    the document has been cancelled.
+    An invoice is confirmed, not confirmed or rejected; only a ledger in --validators confirms it.
+    The exit code is 1 if the file is rejected, 2 if the given files cannot decide or the document
+    has been cancelled, and 0 if the file agrees with what you gave.
 
     Example: `gridpact verify bill.proof --root 5f1c...`,
     `gridpact verify 2026-0017.pdf --validators town`,
@@ -117,15 +116,16 @@ def verify(
             entry = verify_entry(data, hash_from(root, "--root"), anchor, is_anchored=is_anchored)
             print_entry(entry, as_json=as_json)
     except ProofError as error:
-        _fail(_REFUSED, str(error), EXIT_FAILED_CHECK, as_json=as_json)
+        _fail(str(error), is_rejected=True, as_json=as_json)
 
 
-def _fail(prefix: str, reason: str, exit_code: int, *, as_json: bool, **facts: str) -> None:
+def _fail(reason: str, *, is_rejected: bool, as_json: bool, **facts: str) -> None:
+    result = "rejected" if is_rejected else "not confirmed"
     if as_json:
-        print_json({"ok": False, "reason": reason, **facts})
+        print_json({"ok": False, "result": result, "reason": reason, **facts})
     else:
-        typer.echo(f"{prefix}{reason}", err=True)
-    sys.exit(exit_code)
+        typer.echo(f"{result}: {reason}", err=True)
+    sys.exit(EXIT_FAILED_CHECK if is_rejected else EXIT_BAD_INPUT)
 
 
 def _verify_pdf(
@@ -166,12 +166,11 @@ def _verify_pdf(
         )
     except DocumentStatusError as error:
         is_forged = error.status is Status.OTHER_TOTAL
-        prefix, exit_code = (_REFUSED, EXIT_FAILED_CHECK) if is_forged else ("", EXIT_BAD_INPUT)
         reason = f"{path.name} {REASONS[error.status]}"
-        _fail(prefix, reason, exit_code, as_json=as_json, document=error.status)
+        _fail(reason, is_rejected=is_forged, as_json=as_json, document=error.status)
     except UnconfirmedError as error:
-        reason = f"{path.name} cannot be confirmed here: {error}. {_ASK_A_PARTNER}"
-        _fail("", reason, EXIT_BAD_INPUT, as_json=as_json)
+        reason = f"{path.name}: {error}. {_ASK_A_PARTNER}"
+        _fail(reason, is_rejected=False, as_json=as_json)
 
 
 def _read_block(proof: bytes) -> Record:

@@ -12,16 +12,19 @@ from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.translation import Message
 
 HOME = files(__package__)
-ON_DISK, SERVED, AT_PARTNER = "page.js", "served.js", "partner.js"
-"""Entry modules of the offline, the served and a partner's page. The first opens no connection."""
-
-_VARIANT = r' *<div data-only="{}">.*?</div>\n'
+_VARIANT = re.compile(r' *<div data-only="([a-z ]+)">.*?</div>\n', re.DOTALL)
 _IMPORT = re.compile(r'^import (\{.*?\}) from "\./([\w-]+\.js)";\n', re.MULTILINE | re.DOTALL)
 _EXPORT = re.compile(r"^export ((?:async )?(?:function|const|class) (\w+))", re.MULTILINE)
 
 
 def checker_page(
-    documents: str = "", back: str = "", language: str = "", partner: Message | None = None
+    documents: str = "",
+    back: str = "",
+    language: str = "",
+    partner: Message | None = None,
+    *,
+    office: Message | None = None,
+    partner_page: str = "",
 ) -> str:
     """Return the page on which members check invoices, credit notes and saved proofs.
 
@@ -32,8 +35,12 @@ def checker_page(
         back: URL of the back link.
         language: the page's first language; by default, the browser's.
         partner: name of the partner whose server hosts the page. Its ledger replaces the code.
+        office: name of the office whose server hosts the page, and confirms the files it issued.
+        partner_page: URL of a partner's page to link.
     """
-    script = "\n" + _script(AT_PARTNER if partner else SERVED if documents else ON_DISK)
+    variant = "partner" if partner else "office" if office else "code"
+    entry = variant if partner or office else "served" if documents else "page"
+    script = "\n" + _script(f"{entry}.js")
     style = "\n" + _read_tokens() + _read("page.css")
     connections = "'self'" if documents else "'none'"
     policy = (
@@ -54,10 +61,12 @@ def checker_page(
         for code in LANGUAGES
     )
     markup = _read("page.html").replace("<noscript></noscript>", tag("noscript", *notes))
-    markup = re.sub(_VARIANT.format("code" if partner else "partner"), "", markup, flags=re.DOTALL)
+    markup = _VARIANT.sub(lambda part: part[0] if variant in part[1].split() else "", markup)
+    link = tag("p", tag("a", href=partner_page, data_say="partner_link"), class_="advice")
+    markup = markup.replace("<aside></aside>", link if partner_page else "")
     body = joined(
         Html("\n" + markup.replace("<nav></nav>", navigation)),
-        tag("script", _embed_translations(partner), id="words", type="application/json"),
+        tag("script", _embed_translations(partner or office), id="words", type="application/json"),
         tag("script", Html(script), type="module"),
     )
     body = tag("body", body, data_documents=documents, data_language=_format_tag(language))
@@ -93,9 +102,9 @@ def _wrap_module(module: str) -> str:
     return f'modules["{module}"] = (() => {{\n{source}return {{ {exported} }};\n}})();\n'
 
 
-def _embed_translations(partner: Message | None) -> Html:
+def _embed_translations(party: Message | None) -> Html:
     """Return all translations as JSON, with `<` escaped so that it cannot close the element."""
-    texts = TEXTS | {"partner": partner} if partner else TEXTS
+    texts = TEXTS | {"party": party} if party else TEXTS
     words = {
         _format_tag(code): {"language": name}
         | {key: text.translate(code) for key, text in texts.items()}

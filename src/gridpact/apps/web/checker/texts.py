@@ -21,28 +21,28 @@ TEXTS = {
         "32 characters, best from a neighbour's document for the same period. That shows that the "
         "same records hold for everybody."
     ),
+    "optional_code": Message("2. A neighbour's check code (optional)"),
     "check": Message("Check"),
-    "proved": Message("The energy in this PDF's data matches the records"),
-    "proved_charges": Message(
-        "The energy and any grid or market charges in this PDF's data match the records"
+    "confirmed": Message("Confirmed by: {party}", party="{party}"),
+    "unconfirmed": Message("Not confirmed", context="checker"),
+    "rejected": Message("Rejected", context="checker"),
+    "issued_file": Message("The office issued exactly this file."),
+    "confirmed_bill": Message("The records have this. A later bill may have corrected it."),
+    "by_code": Message("A check code cannot show who issued this file"),
+    "by_code_advice": Message(
+        "Its energy fits the code. To have it confirmed, check it on the page of your community "
+        "or of a partner."
     ),
-    "proved_transfer": Message(
-        "The side payment and any energy in this PDF's data match the records"
-    ),
-    "proved_none": Message("The records have no energy for this document either"),
-    "partly": Message("Not everything is proved"),
+    "stated": Message("What the file states"),
+    "tell_office": Message("Do not pay it. Show it to the office."),
+    "tell_partner": Message("Do not pay it. Show it to this partner: {party}.", party="{party}"),
+    "partner_link": Message("Check it independently of the office, on a partner's page"),
     "takes_back": Message("This cancellation takes back {old} in full.", old="{old}"),
     "replaces": Message("This document holds in place of {old}.", old="{old}"),
     "invoice": Message("Invoice {number}", number="{number}"),
     "credit": Message("Credit note {number}", number="{number}"),
     "penalties": Message("Statement of penalties {number}", number="{number}"),
     "cancellation": Message("Cancellation {number}", number="{number}"),
-    "compare": Message(
-        "The printed page is not checked. Compare: does it say {total} and {name}, with the kWh "
-        "and amounts below? A later document may correct it or take it back.",
-        total="{total}",
-        name="{name}",
-    ),
     "who_vouches": Message("Who vouches for the readings"),
     "readings_office": Message("Nobody but the office that issued this document."),
     "readings_witness": Message("The witness {names} confirmed the readings.", names="{names}"),
@@ -78,8 +78,6 @@ TEXTS = {
         amount="{amount}",
     ),
     "open_quantity": Message("The records have another quantity."),
-    "unproved_fee": Message("not in the proof: the office sets them"),
-    "unproved_vat": Message("not in the proof: it follows from the law"),
     "total": Message("Total"),
     "each_line": Message("See all {count} lines", count="{count}"),
     "one_line": Message("See the line"),
@@ -103,22 +101,8 @@ TEXTS = {
     "kind_12": Message("fine", context="checker"),
     "kind_13": Message("share of fines"),
     "kind_14": Message("certificates"),
-    "limits": Message("What this check does not show"),
-    "limit_readings": Message(
-        "Whether the readings are what the meters measured. It shows only who vouches for them."
-    ),
-    "limit_account": Message(
-        "Whether the account that you pay to is right: compare it with the one on earlier invoices."
-    ),
-    "limit_due": Message("Whether the amount due is right. The proof has no payments."),
-    "limit_payments": Message("Whether the document has already been paid."),
-    "limit_rates": Message("Whether prices and fees are those that you agreed on."),
-    "bill_proved": Message("This bill is proved"),
-    "bill_proved_text": Message(
-        "The records have it like this. A credit note or a later bill may have changed it since."
-    ),
     "absent": Message(
-        "Proved: there is no bill of {member} for {period}", member="{member}", period="{period}"
+        "There is no bill of {member} for {period}.", member="{member}", period="{period}"
     ),
     "get": Message("You get", context="checker"),
     "pay": Message("To pay"),
@@ -142,7 +126,6 @@ TEXTS = {
     "checked_lines": Message("SHA-256 from the record down to each line: {count}", count="{count}"),
     "same_check": Message("The same with gridpact"),
     "file_name": Message("FILE"),
-    "ask_first": Message("Ask the office that issued it before you pay, and show it this page."),
     "no-crypto.title": Message("Your browser cannot check at this address"),
     "no-crypto.text": Message("Save this page as a file, and open that file."),
     "no-file.title": Message("Which file?"),
@@ -154,21 +137,21 @@ TEXTS = {
         "For a saved proof it has 64 characters, only digits and a to f. You entered {letters}.",
         letters="{letters}",
     ),
-    "no-pdf.title": Message("This file is not a PDF"),
+    "no-pdf.title": Message("This is no proof"),
     "no-pdf.text": Message(
-        "A photo or a scan cannot be checked. Choose the PDF from the e-mail, or ask the office "
-        "for it."
+        "Choose the PDF from the e-mail, or ask the office for it. A photo or a scan cannot be "
+        "checked."
     ),
     "no-proof.title": Message("There is no proof in this PDF"),
     "no-proof.text": Message(
-        "Nothing in it is confirmed. Printing or scanning a PDF loses its proof. If this is the "
+        "Printing or scanning a PDF loses its proof. If this is the "
         "invoice as you received it, do not pay it yet, and ask the office for the original."
     ),
     "no-document.title": Message("This document is not here"),
     "no-document.text": Message("Choose the file yourself, above."),
     "resaved.title": Message("This PDF was saved anew"),
     "resaved.text": Message(
-        "Nothing in it is confirmed. Take the file as you received it, such as from the e-mail. "
+        "Take the file as you received it, such as from the e-mail. "
         "If this is that file, do not pay it yet, and ask the office for the original."
     ),
     "other-kind.title": Message("This proves something else"),
@@ -235,9 +218,9 @@ TEXTS = {
     "other-period.title": Message("The proof is of another period"),
     "other-period.text": Message("It does not belong to this document."),
     "partner_intro": Message(
-        "This page belongs to a partner of the community: {partner} ({host}). It keeps its own "
+        "This page belongs to a partner of the community: {party} ({host}). It keeps its own "
         "copy of the records, which the office cannot change.",
-        partner="{partner}",
+        party="{party}",
         host="{host}",
     ),
     "partner_file": Message("Your file"),
@@ -245,18 +228,6 @@ TEXTS = {
         "Trust this page only if you got its address from the partner itself, such as from its "
         "website. An address from the office or from an invoice proves nothing."
     ),
-    "use_partner": Message(
-        "This check is not independent of the office, which prints the codes. If a partner such "
-        "as your town keeps the records too, check on its page. Get that address from the "
-        "partner, never from the office."
-    ),
-    "proved_text": Message(
-        "It follows from some ledger with this check code. A code cannot show who keeps that "
-        "ledger; only a partner's page can."
-    ),
-    "claimed": Message("Not confirmed, only claimed by that ledger: {text}", text="{text}"),
-    "confirmed": Message("Confirmed by: {partner}", partner="{partner}"),
-    "total_confirmed": Message("The partner's records have a document with this total."),
     "pay_now": Message("Pay this amount"),
     "you_receive": Message("You receive this amount"),
     "total_charged": Message("Total charged to you"),
@@ -264,7 +235,7 @@ TEXTS = {
     "period": Message("Billing period {period}", period="{period}"),
     "due_below": Message("The amount due can differ from it. See below."),
     "account": Message("Account to pay to"),
-    "see_below": Message("Not confirmed; see below"),
+    "see_below": Message("See below"),
     "account_community": Message("Account of the community"),
     "account_qr": Message("The same account on a QR-bill"),
     "account_seller": Message("Account of the seller"),
@@ -291,7 +262,7 @@ TEXTS = {
         "The printed page is not checked. If it shows another name, quantity, amount or account "
         "than this page, do not rely on it. Show it to the partner."
     ),
-    "due_unconfirmed": Message("Not confirmed: the amount due"),
+    "due_unconfirmed": Message("The amount due, according to the office"),
     "due_owed": Message("The office states that you owe {amount}.", amount="{amount}"),
     "due_received": Message("The office states that you receive {amount}.", amount="{amount}"),
     "due_none": Message("The office states that nothing is due."),
@@ -303,22 +274,14 @@ TEXTS = {
         "The partner does not know your payments. Compare any difference from the total with "
         "your earlier documents and your bank statements."
     ),
-    "account_unconfirmed": Message("Not confirmed: the account"),
+    "account_unconfirmed": Message("The account, according to the office"),
     "account_none": Message("The document's data name no account."),
     "account_advice": Message(
         "Before you transfer money, compare the account with the one in your contract."
     ),
-    "number_unconfirmed": Message("Not confirmed: the number"),
+    "number_unconfirmed": Message("The number, according to the office"),
     "number_advice": Message(
         "If you get this total for this period under a second number, do not pay twice."
-    ),
-    "in_total": Message("as the office states; part of the confirmed total"),
-    "set_off": Message(
-        "The document states this amount after set-offs, earlier payments and amounts brought "
-        "forward. These are not checked."
-    ),
-    "confirmed_bill": Message(
-        "Its block is in the own records of this partner: {partner}.", partner="{partner}"
     ),
     "recipient_name": Message(
         "The records have had the name {name} for this member since {day}.",
@@ -331,23 +294,9 @@ TEXTS = {
         iban="{iban}",
         day="{day}",
     ),
-    "recipient_unproved": Message(
-        "The recipient is not confirmed: this document has no proof of whose energy it is."
-    ),
-    "recipient_omitted": Message(
-        "The proof of the recipient is missing, so this may be another member's energy. Ask "
-        "before you pay."
-    ),
-    "recipient_changed": Message(
-        "The name or the account differs from the one that the records had for the original "
-        "document. Ask if you do not know why."
-    ),
-    "do_not_pay": Message("Do not pay it."),
-    "do_not_pay_yet": Message("Do not pay it yet."),
-    "tell_partner": Message("Show the document to this partner: {partner}.", partner="{partner}"),
     "contradiction.title": Message("This document has been changed"),
     "contradiction.text": Message(
-        "The data in the file disagree on a quantity, an amount, its number or its account."
+        "The data in the file disagree on a quantity, an amount, a date, a name or an account."
     ),
     "never-issued.title": Message("This document was not issued with this total"),
     "never-issued.text": Message(
@@ -356,24 +305,24 @@ TEXTS = {
     ),
     "cancelled.title": Message("This document has been cancelled"),
     "cancelled.text": Message(
-        "It no longer holds, so expect no payout from it either. Ask the office for the "
+        "Do not pay it, and expect no payout from it. Ask the office for the "
         "cancellation and for any replacement."
     ),
     "other-account.title": Message("This document names an unknown account"),
     "other-account.text": Message(
-        "The partner knows another account of the community. Show the document to this partner: "
-        "{partner}.",
-        partner="{partner}",
+        "The partner knows another account of the community. Do not pay, and show the document "
+        "to this partner: {party}.",
+        party="{party}",
     ),
     "other-content.title": Message("This is not the document that was issued"),
     "other-content.text": Message(
         "This period was billed with a different document, which has the same total. You may "
-        "already have that one; otherwise ask the office for it. If you get none, tell the partner."
+        "already have that one; otherwise ask the office for it. Do not pay this one."
     ),
     "no-attachment.title": Message("A part of this document's proof is missing"),
     "no-attachment.text": Message(
         "Without it, the number and the amount due cannot be confirmed. Ask the office for the "
-        "original. If you get none, tell the partner."
+        "original before you pay."
     ),
     "unknown-total.title": Message("The total cannot be confirmed here"),
     "unknown-total.text": Message(
@@ -392,15 +341,16 @@ TEXTS = {
     "not-yet.title": Message("This cannot be confirmed here yet"),
     "not-yet.text": Message(
         "This partner's records do not have the document. They may be out of date, for example if "
-        "its computer was stopped. Try again tomorrow. If the answer stays, ask the partner."
+        "its computer was stopped. Do not pay it yet. Try again tomorrow, and then ask "
+        "the partner."
     ),
     "too-old.title": Message("This cannot be confirmed here"),
     "too-old.text": Message(
         "The document claims to be from before this partner kept the records, so it may be true "
         "or forged. If you have only just received it, show it to the partner before you pay."
     ),
-    "no-answer.title": Message("The partner's server did not answer"),
-    "no-answer.text": Message("Nothing is confirmed. Load this page again later."),
+    "no-answer.title": Message("The server did not answer"),
+    "no-answer.text": Message("Load this page again later."),
     "other-ledger.title": Message("This document is not from this community's records"),
     "other-ledger.text": Message("It is forged, or it belongs to another energy community."),
     "other-block.title": Message("This document contradicts the partner's records"),
@@ -415,8 +365,19 @@ TEXTS = {
     "early-block.text": Message(
         "It was written from the records of a time when the period was not completely billed."
     ),
-    "partly_text": Message(
-        "The records have another amount or quantity. See below what may be the reason."
+    "not-issued.title": Message("The office did not issue this file"),
+    "not-issued.text": Message(
+        "It was changed or saved anew, or it comes from another community. Do not pay it. Sign in "
+        "and download your invoice, or ask the office for it."
+    ),
+    "no-recipient.title": Message("The proof of the recipient is missing"),
+    "no-recipient.text": Message("This may be another member's energy. Ask before you pay."),
+    "changed-recipient.title": Message("The name or the account differs from the original's"),
+    "changed-recipient.text": Message("Ask the office if you do not know why."),
+    "corrected.title": Message("The records have another amount or quantity"),
+    "corrected.text": Message(
+        "That happens if a replacement includes a later correction. Ask the office if you do not "
+        "know of one."
     ),
     "noscript": Message("This page needs JavaScript. It runs on your device alone."),
 }

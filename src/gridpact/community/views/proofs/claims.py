@@ -22,7 +22,11 @@ _OWED_BY_MEMBER = {TYPES["invoice", False], TYPES["self_billed", True]}
 
 
 class _Party(msgspec.Struct):
-    iban: str
+    name: str
+    street: str = ""
+    post_code: str = ""
+    town: str = ""
+    iban: str = ""
 
 
 class _Vat(msgspec.Struct):
@@ -48,6 +52,8 @@ class _StoredForm(msgspec.Struct):
     kind: str
     number: str
     reference: str
+    issued: str
+    due: str
     last_day: str
     seller: _Party
     buyer: _Party
@@ -88,7 +94,7 @@ def build_document_claim(
     document_hash, is_payable = b"", True
     if attachment is None or has_seller:
         is_communitys = data.type_code in INVOICES and (data.has_organiser or not has_seller)
-        accounts = [data.payee_iban] if is_communitys else []
+        accounts = data.payee_ibans[:1] if is_communitys else []
     else:
         document = _read_attachment(attachment)
         _compare_attachment(data, document)
@@ -133,13 +139,21 @@ def _compare_attachment(data: InvoiceData, document: _StoredForm) -> None:
     quantities = sum_by_key(
         ((row.unit, row.price), row.quantity) for row in data.rows if row.unit != "piece"
     )
-    accounts = (data.payee_iban, document.seller), (data.parties["buyer"][1], document.buyer)
+    accounts = [(iban, document.seller) for iban in data.payee_ibans]
+    accounts.append((data.parties["buyer"][1], document.buyer))
+    days = [day.replace("-", "") for day in (document.issued, document.due, document.last_day)]
+    addresses = [
+        text
+        for party in (document.seller, document.buyer)
+        for text in (party.name, party.street, party.post_code, party.town)
+    ]
     agreements = {
         "its kind": data.type_code == TYPES.get((document.kind, bool(document.cancels))),
         "its number": data.number == document.number,
         "the earlier document": data.earlier_number == (document.cancels or document.replaces),
         "its reference": data.reference == document.reference,
-        "its last day": data.last_day == document.last_day.replace("-", ""),
+        "a date": [data.issue_day, data.due_day, data.last_day] == days,
+        "a name or an address": data.addresses == addresses,
         "its amounts": sum_by_key((row.vat, row.amount) for row in data.rows) == stored_nets,
         "its quantities and prices": quantities == stored_quantities,
         "the amount due": data.prepaid == document.sum_settled_cents() * CENT,

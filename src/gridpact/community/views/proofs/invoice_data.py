@@ -77,7 +77,11 @@ class InvoiceData(NamedTuple):
     """The name and IBAN of `buyer` and `seller`; the IBAN is empty unless the XML shows it."""
     due: Decimal
     reference: str
-    payee_iban: str
+    payee_ibans: list[str]
+    addresses: list[str]
+    """The name, street, post code and town of the seller, and then those of the buyer."""
+    issue_day: str
+    due_day: str
     has_organiser: bool
     """Whether the payee is not the seller, but the organiser who collects for it."""
 
@@ -149,7 +153,8 @@ def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
         for element in root.iterfind(".//{*}ApplicableHeaderTradeSettlement//{*}ApplicableTradeTax")
     ]
     has_organiser = root.find(".//{*}PayeeTradeParty") is not None  # Then the account is its own.
-    payee_iban = find("PayeePartyCreditorFinancialAccount/IBANID")
+    payees = root.findall(".//{*}PayeePartyCreditorFinancialAccount//{*}IBANID")
+    payee_iban = _get_text(payees[0]) if payees else ""
     buyer_iban = find("PayerPartyDebtorFinancialAccount/IBANID")
     data = InvoiceData(
         type_code=type_code,
@@ -179,7 +184,14 @@ def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
         },
         due=numbers.read(root, "DuePayableAmount"),
         reference=find("PaymentReference"),
-        payee_iban=payee_iban,
+        payee_ibans=[_get_text(payee) for payee in payees],
+        addresses=[
+            find(f"{party}TradeParty/{field}")
+            for party in ("Seller", "Buyer")
+            for field in ("Name", "LineOne", "PostcodeCode", "CityName")
+        ],
+        issue_day=find("ExchangedDocument/IssueDateTime/DateTimeString"),
+        due_day=find("DueDateDateTime/DateTimeString"),
         has_organiser=has_organiser,
     )
     numbers.require_all_read()

@@ -1,15 +1,18 @@
-"""Verification of an issued document against the office's own ledger."""
+"""Verification of an issued document against the office's own ledger and files."""
 
 from contextlib import closing
 
+from gridpact.community.billing.issue_log import DOCUMENTS, issued_documents
 from gridpact.community.billing.recipients import (
     list_bill_sources,
 )
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.types import Document
+from gridpact.community.office import Office
 from gridpact.community.views.proofs.comparison import Comparison, compare_with_proof
-from gridpact.core.codec import CodecError
+from gridpact.community.views.proofs.issued import Status
+from gridpact.core.codec import CodecError, sha256
 from gridpact.ledger.app.proof_values import open_claim
 from gridpact.ledger.kernel.blocks import Record, read_record, record_hash
 from gridpact.ledger.kernel.check_code import code_of
@@ -38,6 +41,20 @@ def verify_document(store: LedgerStore, bill: ClosedBill, document: Document) ->
         raise ProofError(f"the proof of {document.number} does not match the member's bill")
     own, *sources = statements
     return compare_with_proof(write_xml(document), own, store.genesis.currency, sources)
+
+
+def judge_file(office: Office, number: str, digest: str) -> Status:
+    """Return the status of a PDF, given its SHA-256 in hexadecimal.
+
+    Without the right digest, the answer does not even show whether the number exists.
+    """
+    rows = issued_documents(office)
+    periods = (row.period for row in rows if row.document.number == number)
+    paths = (office.folder / DOCUMENTS / period / f"{number}.pdf" for period in periods)
+    if not any(path.is_file() and sha256(path.read_bytes()).hex() == digest for path in paths):
+        return Status.UNKNOWN
+    is_cancelled = any(row.document.cancels == number for row in rows)
+    return Status.CANCELLED if is_cancelled else Status.ISSUED
 
 
 def _find_block_hash(store: LedgerStore, record: Record) -> bytes:

@@ -177,7 +177,7 @@ def test_a_flipped_byte_anywhere_in_a_proof_is_refused(
     forged.write_text(json.dumps(_flip_bit(json.loads(bill.read_text()), path)))
     done = call("verify", forged, "--root", root)
     assert done.code == 1
-    assert "REFUSED" in done.err
+    assert "rejected" in done.err
 
 
 def test_a_bill_with_a_line_left_out_is_refused(bill: Path, root: str, tmp_path: Path) -> None:

@@ -42,6 +42,7 @@ def test_a_partners_ledger_confirms_only_the_honest_invoice(invoices):
     partner, honest, forged = invoices
     facts = call("verify", honest, "--validators", partner, "--json").json
     assert (facts["trusted"], facts["recipient"]["status"]) == ("ledger", "confirmed")
+    assert facts["result"] == "confirmed"
     assert WITNESS in call("verify", honest, "--validators", partner).out
     assert call("verify", forged, "--validators", partner).code == 1
 
@@ -80,26 +81,28 @@ def test_another_recipient_is_rejected_and_a_missing_proof_confirms_nothing(invo
         (files | {XML: files[XML].replace(end, account + end)}, 1),
         (files | {RECIPIENT: neighbours.replace(b'"seller"', b'"buyer"')}, 1),
         (files | {RECIPIENT: b"[1"}, 1),
-        ({key: data for key, data in renamed.items() if key != RECIPIENT}, 2),
+        ({key: data for key, data in files.items() if key != RECIPIENT}, 2),
+        ({key: data for key, data in renamed.items() if key != RECIPIENT}, 1),
     ):
         path.write_bytes(page_with(changed))
         assert call("verify", path, "--validators", partner).code == code
 
 
 def test_a_ledger_from_earlier_rules_needs_the_recipient_once_it_has_hashes(tmp_path, monkeypatch):
-    monkeypatch.setattr(block_lookup, "IDENTITIES_SINCE", 11)  # The genesis is of earlier rules.
-    with patch.object(identity_hashes, "IDENTITIES_SINCE", 11):
+    monkeypatch.setattr(block_lookup, "IDENTITIES_SINCE", 99)  # The genesis is of earlier rules.
+    with patch.object(identity_hashes, "IDENTITIES_SINCE", 99):
         consortium = found_sharing(tmp_path)
     files, path = read_attachments(invoice_november(consortium)), tmp_path / "stripped.pdf"
     del files[RECIPIENT]
     path.write_bytes(page_with(files))
     assert call("verify", path, "--validators", consortium.third).code == 2
 
-    # Public files do not show that the rules were raised, so the first line has to warn.
+    # Public files do not show that the rules were raised, and they confirm no document.
     by_commit = Confirmation("commit-proof", consortium.open().genesis)
     monkeypatch.setattr(invoice_text, "confirm_block", lambda *_: by_commit)
-    outcome = call("verify", path, "--validators", tmp_path)
-    assert (outcome.code, "recipient" in outcome.out.splitlines()[0]) == (0, True)
+    outcome = call("verify", path, "--validators", tmp_path, "--json")
+    assert (outcome.code, outcome.json["result"]) == (0, "not confirmed")
+    assert "recipient" in outcome.json["unchecked"]
 
 
 def test_one_early_bill_does_not_confirm_the_incomplete_bills_of_others(tmp_path):

@@ -80,7 +80,7 @@ def read_box(consortium, files):
     path.write_bytes(page_with(files))
     outcome = call("verify", path, "--validators", consortium.third)
     assert outcome.code in {0, 1, 2}
-    lines = list(dropwhile(lambda line: not line.startswith("confirmed"), outcome.out.splitlines()))
+    lines = list(dropwhile(lambda line: not line.startswith("issued"), outcome.out.splitlines()))
     box = set(takewhile(lambda line: line.startswith(" "), lines[1:]))
     assert bool(box) == (outcome.code == 0)
     return box

@@ -33,7 +33,7 @@ def test_the_command_writes_the_page_for_the_disk(tmp_path: Path) -> None:
 def test_a_server_shows_the_page_with_the_pages_own_policy(visitor: TestClient) -> None:
     """That of other pages would stop its script."""
     answer = visitor.get("/check?document=2026-0001")
-    assert answer.text == checker_page("documents/", "/", "en")
+    assert "default-src 'none'; script-src 'sha256-" in answer.text
     assert answer.headers["content-security-policy"] == "frame-ancestors 'none'"
 
 

@@ -13,9 +13,12 @@ const CODE_LETTERS = 32, GROUP = 4;
 const RECIPIENT = "recipient.json", STORED_FORM = "document.json";
 const PDF = bytesOf("%PDF-");
 
-/** Return a typed code without the spaces and dashes between its groups. */
-export function removeSeparators(typed) {
-  return typed.replace(/[\s\u2010-\u2015-]/g, "");
+/** The words before a whole code, such as "Check code" if it is copied from a document. */
+const LABEL = /^\D*?\b(?=(?:[0-9a-f][\s\u2010-\u2015-]*){32,}$)/i;
+
+/** Return a typed code without its label, and without the spaces and dashes between its groups. */
+export function readCode(typed) {
+  return typed.replace(LABEL, "").replace(/[\s\u2010-\u2015-]/g, "");
 }
 
 /** Numbers of the groups of four in which a short code differs from the block hash. */
@@ -64,11 +67,11 @@ async function inPage(data) {
  * @returns the proved bill, and what the document says; throws a Refusal where nothing is proved
  */
 export async function check(data, typed) {
-  const code = removeSeparators(typed ?? "").toLowerCase();
+  const code = readCode(typed ?? "").toLowerCase();
   const isPage = same(data.subarray(0, PDF.length), PDF);
-  // A photo was never a proof, so it is no sign that somebody has changed one.
-  must(isPage || /^\s*\{/.test(new TextDecoder().decode(data.subarray(0, 100))), "no-pdf",
-    "not a gridpact proof: neither a PDF nor JSON");
+  // A photo or any other file was never a proof, so it is no sign that somebody has changed one.
+  must(isPage || /"format"\s*:\s*"gridpact-/.test(new TextDecoder().decode(data)), "no-pdf",
+    "not a gridpact proof: neither a PDF nor a saved proof");
   const { xml, proof, sources = [], recipient, storedForm } =
     isPage ? await inPage(data) : { xml: null, proof: data };
   if (typed !== null) requireCode(code, isPage, typed);

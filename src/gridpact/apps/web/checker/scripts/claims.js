@@ -36,6 +36,8 @@ const toRow = ({ unit, quantity_milli, price_micro, net_cents, vat }) => ({
 const listQuantities = (rows) => rows.filter(({ unit }) => unit !== "piece")
   .map(({ unit, price, quantity }) => [`${unit} ${price}`, quantity]);
 
+const areEqual = (texts, others) => texts.every((text, index) => text === (others[index] ?? ""));
+
 /** Parse `document.json`, and reject it unless the invoice's XML says the same. */
 function readStoredForm(attachment, paper) {
   let stored, agreements;
@@ -48,11 +50,15 @@ function readStoredForm(attachment, paper) {
       "its number": paper.number === stored.number,
       "the earlier document": paper.old === (stored.cancels || stored.replaces || ""),
       "its reference": paper.reference === stored.reference,
-      "its last day": paper.lastDay === stored.last_day.replaceAll("-", ""),
+      "a date": areEqual([...paper.dates, paper.lastDay],
+        [stored.issued, stored.due, stored.last_day].map((day) => day.replaceAll("-", ""))),
+      "a name or an address": areEqual(paper.addresses, [stored.seller, stored.buyer]
+        .flatMap(({ name, street, post_code, town }) => [name, street, post_code, town])),
       "its amounts": haveSameSums(listNets(paper.rows), listNets(lines)),
       "its quantities and prices": haveSameSums(listQuantities(paper.rows), listQuantities(lines)),
       "the amount due": paper.prepaid === sumSettled(stored),
-      "an account": isAccountOf(stored.seller, paper.payee) && isAccountOf(stored.buyer, paper.debtor),
+      "an account": paper.payees.every((iban) => isAccountOf(stored.seller, iban))
+        && isAccountOf(stored.buyer, paper.debtor),
     };
   } catch (error) {
     must(false, "contradiction", `its document.json cannot be read: ${error}`);

@@ -1,7 +1,8 @@
-// The green box of a partner's page, and the notes on the values that it leaves out.
+// The green box of a confirmed document, and a partner's notes on the values that it leaves out.
 //
-// The box must show nothing that a forger can change. So its values come from the proved ledger
-// lines, from `document.json` if the ledger has its hash, or are named in the partner's answer.
+// The box must show nothing that a forger can change. The office confirms the whole file. At a
+// partner, its values come from the proved ledger lines, agree with a `document.json` whose hash
+// the ledger has, or are named in the partner's answer.
 
 import { compactIban } from "./claims.js";
 import { element, facts, verdict } from "./elements.js";
@@ -36,16 +37,24 @@ function nameAmount({ claims: { total, stored }, confirmed }) {
   return total > 0n ? "total_credited" : "total_charged";
 }
 
-/** Name a document by its `document.json`. */
-function describeDocument(stored) {
-  const isInvoice = stored.kind === "invoice";
-  const hasPenalties = stored.lines.some(({ item }) => item === "penalty");
-  const purpose = isInvoice ? (hasPenalties ? "penalties" : "invoice") : "credit";
-  return element("p", {},
-    element("strong", {}, say(stored.cancels ? "cancellation" : purpose, stored)),
-    element("br"), (isInvoice ? stored.buyer : stored.seller).name,
-    element("br"), days(stored.first_day, stored.last_day));
-}
+export const nameDocument = (paper) => say(paper.cancels ? "cancellation" : paper.purpose, paper);
+
+export const describeRelation = ({ old, cancels }) =>
+  (old ? [say(cancels ? "takes_back" : "replaces", { old })] : []);
+
+const identify = (paper) =>
+  element("p", {}, element("strong", {}, nameDocument(paper)),
+    element("br"), paper.name, element("br"), days(paper.firstDay, paper.lastDay));
+
+const showAmount = (label, { claims, document: paper }) =>
+  element("p", { className: "due" },
+    say(label), element("strong", {}, money(absolute(claims.total), paper.currency)));
+
+/** Return the box of a file that the office has issued. Its printed page says how to pay. */
+export const officeBox = (found) =>
+  verdict("confirmed", say("confirmed"), say("issued_file"), identify(found.document),
+    showAmount(nameAmount({ ...found, confirmed: new Set() }), found),
+    ...describeRelation(found.document));
 
 /** Ask the member to compare its energy, unless a witness has confirmed every day. */
 function askForComparison({ readings, energyWh, isInvoice, cancels, seller }) {
@@ -55,8 +64,7 @@ function askForComparison({ readings, energyWh, isInvoice, cancels, seller }) {
   return say(key, { energy: energy(energyWh) });
 }
 
-/** Return the green box. */
-export function confirmationBox(found) {
+function partnerBox(found) {
   const { document: paper, claims, confirmed } = found;
   const stored = confirmed.has("number") ? claims.stored : null;
   const label = nameAmount(found);
@@ -65,15 +73,13 @@ export function confirmationBox(found) {
   if (mayOwe(found) && confirmed.has("reference")) {
     rows.push([say("reference"), inGroups(stored.reference)]);
   }
-  return verdict("proved", say("confirmed"),
-    stored ? describeDocument(stored) : say("period", { period: found.period.split(".")[0] }),
-    element("p", { className: "due" },
-      say(label), element("strong", {}, money(absolute(claims.total), paper.currency))),
+  return verdict("confirmed", say("confirmed"),
+    stored ? identify(paper) : say("period", { period: found.period.split(".")[0] }),
+    showAmount(label, found),
     !confirmed.has("due") && !paper.cancels && say("due_below"),
     rows.length > 0 && facts(rows),
     label === "pay_now" && say("unless_debited"),
-    stored?.cancels && say("takes_back", { old: stored.cancels }),
-    stored?.replaces && say("replaces", { old: stored.replaces }),
+    ...(stored ? describeRelation(paper) : []),
     askForComparison(paper),
     // The check reads the data in the PDF, and a forger can print other figures on its page.
     element("p", { className: "caution" }, say("compare_print")));
@@ -97,8 +103,7 @@ function describeDue({ document: paper, claims: { due, stored }, confirmed }) {
 /** Name the number as unconfirmed, if it is. The same bill could then come under a second one. */
 function describeNumber({ document: paper, confirmed }) {
   if (confirmed.has("number")) return null;
-  const name = say(paper.cancels ? "cancellation" : paper.purpose, paper);
-  return aside("number", say("number_unconfirmed"), name, say("number_advice"));
+  return aside("number", say("number_unconfirmed"), nameDocument(paper), say("number_advice"));
 }
 
 /** Name the account to pay to as unconfirmed, if it is. */
@@ -110,10 +115,6 @@ function describeAccount(found) {
   return aside("account", say("account_unconfirmed"), named, say("account_advice"));
 }
 
-/** Return the notes on the values that matter for a payment, and that are not confirmed. */
-export function unconfirmedParts(found, isPartial) {
-  // Without the green box, nothing else would show a confirmed account.
-  const accounts = isPartial && mayOwe(found) ? listConfirmedAccounts(found) : [];
-  const notes = [describeDue, describeAccount, describeNumber].map((describe) => describe(found));
-  return [accounts.length > 0 && facts(accounts), ...notes];
-}
+/** Return a partner's box, and notes on the values of a payment that only the office states. */
+export const partnerParts = (found) =>
+  [partnerBox, describeDue, describeAccount, describeNumber].map((describe) => describe(found));

@@ -14,6 +14,7 @@ const PURPOSES = {
 };
 const PREMIUM = 14n, ENERGY_KINDS = [1n, 2n];
 const UNITS = new Map([["KWH", "kWh"], ["KGM", "kg"], ["MON", "month"], ["C62", "piece"]]);
+const ADDRESS = ["Name", "LineOne", "PostcodeCode", "CityName"];
 const SETTLEMENT = "ApplicableHeaderTradeSettlement";
 const TOTALS = "SpecifiedTradeSettlementHeaderMonetarySummation";
 
@@ -179,6 +180,11 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = [], entri
     name: say(tree, `${isInvoice ? "Buyer" : "Seller"}TradeParty/Name`),
     cancels: CANCELLATIONS.includes(type),
     parties: partiesOf(tree, isInvoice, proved.member, seller),
+    addresses: ["SellerTradeParty", "BuyerTradeParty"].flatMap((party) =>
+      ADDRESS.map((field) => say(tree, `${party}/${field}`))),
+    dates: ["ExchangedDocument/IssueDateTime", "DueDateDateTime"]
+      .map((path) => say(tree, `${path}/DateTimeString`)),
+    payees: findAll(tree, "PayeePartyCreditorFinancialAccount/IBANID").map((iban) => iban.textContent),
     reference: say(tree, "PaymentReference"),
     payee: say(tree, "PayeePartyCreditorFinancialAccount/IBANID"),
     debtor: say(tree, "PayerPartyDebtorFinancialAccount/IBANID"),

@@ -1,6 +1,6 @@
 // The page itself: choosing a file, typing the code, showing what came of it.
 
-import { check, removeSeparators } from "./check.js";
+import { check, readCode } from "./check.js";
 import { element } from "./elements.js";
 import { Refusal } from "./refusal.js";
 import { provedParts, refusalParts } from "./results.js";
@@ -10,9 +10,9 @@ const part = (id) => document.getElementById(id);
 const [form, file, drop, code, result] = ["form", "file", "drop", "code", "result"].map(part);
 const LARGEST = 2 ** 26;
 let outcome = null;
-let checkFile = (data) => check(data, code.value);
+let checkFile = null;
 
-/** Replace the check by code, on a page that has no field for one. */
+/** Check each file as soon as it is chosen, on a page whose server confirms it without a code. */
 export function checkWith(other) {
   checkFile = other;
 }
@@ -22,10 +22,11 @@ async function run() {
   if (!crypto.subtle) return new Refusal("no-crypto", "this address has no Web Crypto");
   const [chosen] = file.files;
   if (!chosen) return new Refusal("no-file", "no file was given");
-  if (code && !code.value.trim()) return new Refusal("no-code", "no code was given");
+  if (!checkFile && !code.value.trim()) return new Refusal("no-code", "no code was given");
   try {
     if (chosen.size > LARGEST) throw new Refusal("damaged", `is above ${LARGEST} bytes`);
-    return await checkFile(new Uint8Array(await chosen.arrayBuffer()));
+    const data = new Uint8Array(await chosen.arrayBuffer());
+    return await (checkFile ?? check)(data, code?.value.trim() || null);
   } catch (error) {
     return error instanceof Refusal ? error : new Refusal("damaged", `cannot be read: ${error}`);
   }
@@ -64,7 +65,7 @@ export function choose(files) {
 /** Write the code in groups of four, as documents print it, while it is typed at its end. */
 function group() {
   if (code.selectionStart < code.value.length) return;
-  const letters = removeSeparators(code.value);
+  const letters = readCode(code.value);
   code.value = letters.match(/.{1,4}/g)?.join(" ") ?? "";
 }
 
@@ -82,7 +83,7 @@ form.addEventListener("submit", async (event) => {
 file.addEventListener("change", () => {
   showFile();
   show(null);
-  if (!code) form.requestSubmit();
+  if (checkFile) form.requestSubmit();
 });
 code?.addEventListener("input", () => {
   group();

@@ -4,7 +4,7 @@ import { hex } from "./bytes.js";
 import { check } from "./check.js";
 import { checkWith } from "./page.js";
 import { must } from "./refusal.js";
-import {} from "./served.js";
+import { askServer } from "./served.js";
 import { sha256 } from "./sha256.js";
 
 /** The reasons for the server's findings on a block, and for those on a document. */
@@ -39,16 +39,25 @@ async function lookUp({ record, hash, key, lastLine, document: paper, claims }) 
     if (lastLine) query.set("last_line", hex(await sha256(lastLine.salt, lastLine.data)));
     addClaims(query, paper, claims);
   }
-  const answer = await fetch(`check/block?${query}`, { credentials: "omit" }).catch(() => null);
-  must(answer?.status !== 400, "unreadable", "its block, period, number or account is malformed");
-  const { finding, needs_recipient: needsRecipient, document: state, confirmed } =
-    (answer?.ok && (await answer.json().catch(() => null))) || {};
+  const { status, finding, needs_recipient: needsRecipient, document: state, confirmed } =
+    await askServer("check/block", query);
+  must(status !== 400, "unreadable", "its block, period, number or account is malformed");
   must(state !== "erased", "erased", `the member of ${key} was erased`);
   must(finding === "confirmed", BLOCK_REASONS[finding] ?? "no-answer",
     `block ${record.height} (${hash}) of the ledger ${hex(record.genesis)}: ${finding ?? "no answer"}`);
   must(!paper || state === "issued", DOCUMENT_REASONS[state] ?? "unknown-total",
     `${paper?.number} on ${key}: ${state}`);
-  return { isConfirmed: true, needsRecipient, confirmed: new Set(confirmed) };
+  if (paper) requireComplete(paper, needsRecipient);
+  return { confirmedBy: "partner", confirmed: new Set(confirmed) };
+}
+
+/** Confirm no document that states more than its proofs show, although its total was issued. */
+function requireComplete({ number, open, openQuantities, recipient: { state } }, needsRecipient) {
+  // A forger must not pass as an older document by leaving the recipient's proof out.
+  must(!needsRecipient || state !== "unproved", "no-recipient", `${number} does not prove its recipient`);
+  must(state !== "changed", "changed-recipient", `${number} has another recipient than its original`);
+  must(!Object.keys(open).length && !openQuantities.length, "corrected",
+    `${number} has an amount or a quantity that is not in its proof`);
 }
 
 checkWith(async (data) => {

@@ -1,17 +1,18 @@
-// What came of a check, in words.
+// A check's result in words. It is one of three: confirmed by a named party, not confirmed, or
+// rejected. Only a confirmed result shows an amount in its box.
 
-import { confirmationBox, unconfirmedParts } from "./confirmation.js";
+import { describeRelation, nameDocument, officeBox, partnerParts } from "./confirmation.js";
 import { element, facts, folded, table, verdict } from "./elements.js";
 import { date, days, energy, money, number, period, say, shortDay, time } from "./words.js";
 
-const UNCHECKED = [
-  "no-file", "no-code", "code-form", "no-hash", "no-pdf", "no-proof", "no-document", "no-crypto",
-  "resaved", "other-kind", "supply-contract", "newer",
+/** Reasons that ask for other input, and say nothing about the file. */
+const PROMPTS = ["no-file", "no-code", "code-form", "no-hash", "mistyped", "no-document", "no-crypto"];
+/** Reasons that prove no forgery. Any other reason rejects the file. */
+const UNCONFIRMED = [
+  "no-pdf", "no-proof", "resaved", "other-kind", "supply-contract", "newer", "no-answer",
+  "not-issued", "not-yet", "too-old", "erased", "unknown-total", "cancelled", "other-account",
+  "other-content", "no-attachment", "no-recipient", "changed-recipient", "corrected",
 ];
-/** A partner's answers that are neither a confirmation nor a rejection. */
-const UNDECIDED = ["not-yet", "too-old", "no-answer", "erased", "unknown-total"];
-/** Its answers that prove no forgery, but on which a member must not pay. */
-const WITHHELD = ["cancelled", "other-account", "other-content", "no-attachment"];
 const isAtPartner = !document.getElementById("code");
 /** Of a bill: words, field of the energy, field of the amount. */
 const BILL_PARTS = [
@@ -23,122 +24,91 @@ const BILL_PARTS = [
 /** A bargain's transfer has the kind of a sale, but no energy. */
 const isTransfer = (line) => line.reference.endsWith(".transfer");
 
-const instruction = (key) => element("p", { className: "instruction" }, say(key));
+const cause = (text) => element("p", { className: "cause" }, text);
 
 /** Say why nothing is proved, and what to do. */
 export function refusalParts({ reason, message, values }) {
-  let tone = [...UNCHECKED, ...UNDECIDED].includes(reason) ? "unchecked" : "refused";
-  if (WITHHELD.includes(reason)) tone = "withheld";
   const told = { ...values, groups: values.groups?.join(", ") };
   for (const name of ["here", "there"]) {
     if (name in values) told[name] = money(values[name], values.currency);
   }
-  const isSure = tone === "refused" && reason !== "mistyped";
-  const texts = [
-    isAtPartner && tone !== "unchecked" && instruction("do_not_pay"),
-    reason === "not-yet" && instruction("do_not_pay_yet"),
-    say(`${reason}.text`, told),
-    isSure && say(isAtPartner ? "tell_partner" : "ask_first"),
-  ];
+  const title = say(`${reason}.title`, told), text = say(`${reason}.text`, told);
+  if (PROMPTS.includes(reason)) return [verdict("prompt", title, text)];
+  const tone = UNCONFIRMED.includes(reason) ? "unconfirmed" : "rejected";
+  const advice = tone === "rejected" && say(isAtPartner ? "tell_partner" : "tell_office");
   return [
-    verdict(tone, say(`${reason}.title`, told), ...texts),
+    verdict(tone, say(tone), cause(title), text, advice),
     folded(say("experts"), facts([["gridpact verify", message]])),
   ];
 }
 
-/** Say what is proved. */
-export const provedParts = (found) => (found.document ? ofDocument(found) : ofBill(found));
-
-function ofDocument(found) {
-  const { document: paper, member, isConfirmed } = found;
-  // A forger must not pass as an older document by leaving the recipient's proof out.
-  const isOmitted = found.needsRecipient && paper.recipient.state === "unproved";
-  const recipient = isOmitted ? "omitted" : paper.recipient.state;
-  const total = money(paper.total, paper.currency);
-  const kind = paper.cancels ? "cancellation" : paper.purpose;
-  const relation = paper.old && say(paper.cancels ? "takes_back" : "replaces", { old: paper.old });
-  const isOpen = Object.keys(paper.open).length > 0 || paper.openQuantities.length > 0;
-  const hasEnergy = paper.lines.some((line) => line.energyWh);
-  let proved = paper.proved.charges ? "proved_charges" : hasEnergy ? "proved" : "proved_none";
-  if (paper.lines.some(isTransfer)) proved = "proved_transfer";
-  const isDoubtful = ["changed", "omitted"].includes(recipient);
-  const isPartial = isOpen || isDoubtful;
-  const title = isPartial ? "partly" : proved;
-  // A code only shows what some ledger says.
-  const fact = (text) => (isConfirmed ? text : say("claimed", { text }));
-  const parties = paper.recipient.parties.map(({ name, iban, since }) =>
-    fact(say(iban ? "recipient_iban" : "recipient_name", { name, iban, day: date(since) })));
-  const whose = say("in_record", { name: paper.name, member });
-  const summary = isConfirmed && !isPartial ? [confirmationBox(found)] : [
-    verdict(isPartial ? "partly" : "proved by-code", say(title),
-      isOmitted && instruction("do_not_pay_yet"),
-      isOpen && say("partly_text"), isDoubtful && say(`recipient_${recipient}`),
-      isConfirmed ? say("total_confirmed") : !isOpen && say("proved_text"), relation,
-      // The check reads the data in the PDF, and a forger can print other figures on its page.
-      say("compare", { total, name: paper.name })),
-    element("p", { className: "due" }, say(kind, paper), element("strong", {}, total)),
-    element("p", {}, `${paper.name} · ${days(paper.firstDay, paper.lastDay)}`),
-  ];
-  const limits = isConfirmed ? ["readings", "payments", "rates"] : ["readings", "account", "due", "rates"];
-  return [
-    ...summary,
-    ...(isConfirmed ? unconfirmedParts(found, isPartial) : [dueNote(paper)]),
-    ...parties.map((text) => element("p", { className: "recipient" }, text)),
-    recipient === "unproved" && element("p", { className: "recipient" }, say("recipient_unproved")),
-    element("h2", {}, say("who_vouches")),
-    ...readingsTexts(paper.readings, fact)
-      .map((text) => element("p", { className: "readings" }, text)),
-    element("h2", {}, say("how")),
-    sumTable(paper, total, isConfirmed),
-    lineTable(paper.lines, paper.isInvoice ? -1n : 1n, paper.currency,
-      (line) => shortDay(Number(line.start))),
-    folded(say("limits"), element("ul", {}, ...limits.map((limit) =>
-      element("li", {}, say(`limit_${limit}`))))),
-    forExperts(found, [[say("member"), whose]]),
-  ];
+/** Show a file whose data agree with its proof. Anybody can make one, so a party must confirm it. */
+export function provedParts(found) {
+  const { confirmedBy, document: paper } = found;
+  const details = (paper ? describeDocument(found) : describeBill(found)).filter(Boolean);
+  if (!confirmedBy) {
+    return [
+      verdict("unconfirmed", say("unconfirmed"), cause(say("by_code")), say("by_code_advice")),
+      folded(say("stated"), ...details),
+    ];
+  }
+  if (!paper) return [verdict("confirmed", say("confirmed"), say("confirmed_bill")), ...details];
+  const summary = confirmedBy === "office" ? [officeBox(found)] : partnerParts(found);
+  return [...summary, folded(say("how"), ...details)];
 }
 
-/** Explain why the amount to pay is not the total. The ledger's proof has no payments. */
-function dueNote({ due, total, isInvoice, cancels, currency }) {
-  if (due === total || cancels) return null;
-  const label = say((due === 0n ? isInvoice : due > 0n === isInvoice) ? "pay" : "get");
-  const amount = money(due < 0n ? -due : due, currency);
-  return element("p", { className: "set-off" }, element("strong", {}, `${label}: ${amount}`),
-    element("br", {}), say("set_off"));
+function describeDocument(found) {
+  const { document: paper, member, confirmedBy } = found;
+  const paragraphs = (className, texts) => texts.map((text) => element("p", { className }, text));
+  const parties = paper.recipient.parties.map(({ name, iban, since }) =>
+    say(iban ? "recipient_iban" : "recipient_name", { name, iban, day: date(since) }));
+  return [
+    ...paragraphs("", [
+      `${nameDocument(paper)} · ${paper.name} · ${days(paper.firstDay, paper.lastDay)}`,
+      ...describeRelation(paper),
+    ]),
+    sumTable(paper),
+    ...paragraphs("recipient", confirmedBy ? parties : []),
+    element("h3", {}, say("who_vouches")),
+    ...paragraphs("readings", readingsTexts(paper.readings)),
+    lineTable(paper.lines, paper.isInvoice ? -1n : 1n, paper.currency,
+      (line) => shortDay(Number(line.start))),
+    forExperts(found, [[say("member"), say("in_record", { name: paper.name, member })]]),
+  ];
 }
 
 /** Say who vouches for the readings, as far as the proof shows it. */
-function readingsTexts({ confirmed, released, unconfirmed, witnesses, releasers }, fact) {
+function readingsTexts({ confirmed, released, unconfirmed, witnesses, releasers }) {
   const names = witnesses.join(", ");
   if (!confirmed && !released) return [say("readings_office")];
-  if (!released && !unconfirmed) return [fact(say("readings_witness", { names }))];
+  if (!released && !unconfirmed) return [say("readings_witness", { names })];
   return [
-    confirmed && fact(say("days_confirmed", { names, count: confirmed })),
-    released && fact(say("days_released", { names: releasers.join(", "), count: released })),
+    confirmed && say("days_confirmed", { names, count: confirmed }),
+    released && say("days_released", { names: releasers.join(", "), count: released }),
     unconfirmed && say("days_unconfirmed", { count: unconfirmed }),
   ].filter(Boolean);
 }
 
-function sumTable(paper, total, isConfirmed) {
+function sumTable(paper) {
   const { parts, proved, currency, lines, energyWh, openQuantities } = paper;
   const hasOtherQuantity = (part) => openQuantities.some((open) => open.part === part);
   const rows = Object.entries(parts)
     .filter(([part, amount]) =>
       amount || proved[part] || hasOtherQuantity(part) || (part === "energy" && energyWh))
     .map(([part, amount]) => {
-      const state = stateOf(part, paper, isConfirmed, hasOtherQuantity(part));
+      const state = stateOf(part, paper, hasOtherQuantity(part));
       const name = part === "energy" && lines.some(isTransfer) ? "transfer" : part;
       const showsWh = part === "energy" && energyWh && !hasOtherQuantity(part);
       const label = say(`part_${name}`) + (showsWh ? ` (${energy(energyWh)})` : "");
       return [element("span", {}, label, ...state), money(amount, currency)];
     });
-  return table({ className: "sum" }, { rows, foot: [say("total"), total] });
+  return table({ className: "sum" }, { rows, foot: [say("total"), money(paper.total, currency)] });
 }
 
 /** Say which part of an amount the ledger proves. */
-function stateOf(part, { parts, proved, open, old, currency }, isConfirmed, hasOtherQuantity) {
+function stateOf(part, { parts, proved, open, old, currency }, hasOtherQuantity) {
   const note = (className, text) => element("small", { className }, text);
-  if (!(part in proved)) return [note("", say(isConfirmed ? "in_total" : `unproved_${part}`))];
+  if (!(part in proved)) return [];
   // Rounding can leave a few cents between them, which the proof does not confirm.
   const inRecords = money(proved[part], currency);
   const isSame = inRecords === money(parts[part], currency) && !hasOtherQuantity;
@@ -152,12 +122,10 @@ function stateOf(part, { parts, proved, open, old, currency }, isConfirmed, hasO
   return notes;
 }
 
-function ofBill(found) {
+function describeBill(found) {
   const { member, bill, currency } = found;
   const about = { member, period: period(found.period.split(".")[0]) };
-  const tone = found.isConfirmed ? "proved" : "proved by-code";
-  const source = say(found.isConfirmed ? "confirmed_bill" : "proved_text");
-  if (!bill) return [verdict(tone, say("absent", about), source), forExperts(found, [])];
+  if (!bill) return [element("p", {}, say("absent", about)), forExperts(found, [])];
   const sign = bill.total > 0n ? 1n : -1n;
   const total = money(sign * bill.total, currency);
   const rows = BILL_PARTS
@@ -165,11 +133,10 @@ function ofBill(found) {
     .map(([name, wh, amount]) =>
       [say(`bill_${name}`), wh ? energy(bill[wh]) : "", money(sign * bill[amount], currency)]);
   return [
-    verdict(tone, say("bill_proved"), say("bill_proved_text"), source),
     element("p", { className: "due" },
       say(sign > 0n ? "get" : "pay"), element("strong", {}, total)),
     element("p", {}, `${member} · ${about.period}`),
-    element("h2", {}, say("how")),
+    element("h3", {}, say("how")),
     table({ className: "sum" }, { rows, foot: [say("total"), "", total] }),
     lineTable(found.lines, sign, currency, (line) => (line.start ? time(Number(line.start)) : "")),
     forExperts(found, []),

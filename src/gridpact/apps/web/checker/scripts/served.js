@@ -24,4 +24,10 @@ async function fetched() {
   document.getElementById("code")?.focus();
 }
 
+/** Send a query to a route of the server; return the status and any JSON of its response. */
+export async function askServer(route, query) {
+  const answer = await fetch(`${route}?${query}`, { credentials: "omit" }).catch(() => null);
+  return { status: answer?.status, ...(answer?.ok && (await answer.json().catch(() => null))) };
+}
+
 if (asked) fetched();

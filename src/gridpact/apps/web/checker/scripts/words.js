@@ -21,7 +21,7 @@ export function speak(language) {
   return chosen;
 }
 
-/** Return a text with its values in place of `{name}`; `{partner}` is itself a text. */
+/** Return a text with its values in place of `{name}`; `{party}` is itself a text. */
 export function say(key, values = {}) {
   const text = LANGUAGES[chosen][key];
   return text.replace(/\{(\w+)\}/g, (_, name) => values[name] ?? LANGUAGES[chosen][name]);

@@ -124,7 +124,7 @@ def test_a_new_document_has_corrections_that_the_next_ones_then_lack(office: Off
         assert [(one.quantity_milli, one.net_cents) for one in new.lines] == [(240_000, 2400)]
         page = office.folder / DOCUMENTS / "2026-11" / f"{new.number}.pdf"
         told = CliRunner().invoke(app, ["verify", str(page), "--root", new.check_code]).output
-        assert told.splitlines()[2:-2] == [
+        assert told.splitlines()[1:-1] == [
             f"{new.number} of Ada Moser, which replaces {cancelled}:",
             "  energy 24.00 = 24.00 EUR in the PDF's data",
             "the ledger has these amounts, for its member m1 in 2026-11:",
