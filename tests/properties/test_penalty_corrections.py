@@ -77,16 +77,21 @@ class Day:
     def compute_debts(self, readings, estimated, absent):
         """Return each member's balance of damages, and its fines."""
         first = self.find_missing(self.first, self.estimated, set())
-        left = first & self.find_missing(readings, estimated, absent)
+        latest = self.find_missing(readings, estimated, absent)
+        left = first & latest
+        rules = self.bench.market.rules
+        is_netted = self.is_bilateral and rules.penalties.joint_default is JointDefault.FREE
         damages, fines, loss, missing = Counter(), Counter(), Counter(), Counter()
         for (contract, side), wh in left.items():
             debtor, amount = contract.parties[side], wh * contract.losses[side]
             loss[debtor] += amount
             missing[debtor] += wh
-            if not (self.is_bilateral and first[contract, 1 - side]):
-                damages.update({debtor: -amount, contract.parties[1 - side]: amount})
-            elif self.bench.market.rules.penalties.joint_default is JointDefault.SHARED:
+            if is_netted:
+                amount = max(0, wh - latest[contract, 1 - side]) * contract.losses[side]
+            elif self.is_bilateral and first[contract, 1 - side]:
                 fines[debtor] += amount
+                continue
+            damages.update({debtor: -amount, contract.parties[1 - side]: amount})
         counted = [c for c in self.contracts if (absent | self.estimated).isdisjoint(c.parties)]
         scaled = Counter()
         for name, wh in missing.items():

@@ -12,12 +12,14 @@ from gridpact.apps.api.runs import choose_scenario
 from gridpact.core.errors import InputError
 from gridpact.core.model import LineKind, Settlement
 from gridpact.core.registry import BUILT_IN_ORDER_BOOKS
+from gridpact.node import SimulatedKeys
 from gridpact.simulation.comparison.metrics import Comparison, market_day
 from gridpact.simulation.comparison.page import comparison_page
 from gridpact.simulation.comparison.summary import comparison_json
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.totals import accounts_of
 from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.runner.genesis import genesis_of
 from gridpact.simulation.scenario import load_profiles
 from gridpact.simulation.scenario.own_tariffs import MemberPrices
 from gridpact.simulation.study import run_study
@@ -170,3 +172,7 @@ def test_a_comparison_shows_the_gain_over_sharing_and_the_losers():
     assert auction["gain_over_sharing_nano"] == auction["gain_nano"] - sharing["gain_nano"] > 0
     assert (auction["losers"], sharing["losers"]) == ([], ["old", "cheap"])
     assert "old loses 0.30" in comparison_page(comparison)
+
+
+def test_version_1_stays_with_the_first_rules_that_have_own_tariffs():
+    assert genesis_of(replace(load(), version=1), SimulatedKeys(1)).app_version == 10

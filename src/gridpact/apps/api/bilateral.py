@@ -58,7 +58,7 @@ def clear_contracts(  # noqa: PLR0913 - the options of the command
     # Warn first, because a tariff in cents makes the reader reject contracts in currency.
     _warn_of_cents(options.tariff.retail_micro_per_kwh / MICRO_PER_CURRENCY)
     inputs = read_inputs(data, readings, options)
-    settlement = settle(inputs, options.tariff, options.rules, options.scoring)
+    settlement = settle(inputs, options)
     members = [{"participant": name, **sums} for name, sums in sum_by_member(settlement).items()]
     contracts = tabulate_contracts(settlement, inputs.table)
     if not (contracts["given_wh"] + contracts["taken_wh"]).sum():

@@ -2,7 +2,8 @@
 
 A correction only ever excuses a shortfall. It creates none, just as it creates no trade, so nobody
 gets a penalty for a day that once looked fulfilled. A contract is void if one of its parties turns
-out not to have been a member on that day.
+out not to have been a member on that day. Netted shortfalls are set against the creditor's latest
+reading, so their damages can rise too, up to those for the whole shortfall.
 """
 
 from collections.abc import Iterable, Mapping
@@ -19,19 +20,19 @@ from gridpact.ledger.days.trading import NO_ENERGY
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.fulfilment import (
     FULFILMENT_LEAF,
+    JOINT,
+    EnergyByContract,
     Fines,
     Fulfilment,
     Shortfall,
     fulfilment_key,
+    net_shortfalls,
 )
 from gridpact.ledger.rules.keys import score_key
 from gridpact.ledger.rules.obligations import Allocation, allocate_reading
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO, ScoreParts
 from gridpact.ledger.settlement.scores import ScoreRules, is_default
-
-_EnergyByContract = dict[tuple[int, int, Side], int]
-"""Energy in Wh, by the start of the slot, the contract's number and the party's side."""
 
 
 class Reassessment(NamedTuple):
@@ -61,7 +62,9 @@ def reassess_penalties(
     missing_wh, corrected = _compute_missing_wh(stored, day, divided), {}
     for owner, record in stored.items():
         shortfalls = [_excuse(item, missing_wh, day) for item in record.shortfalls]
-        corrected[owner] = _reduce_fine(owner, replace(record, shortfalls=shortfalls), day)
+        # Netting comes second, because it lowers only the damages.
+        fined = _reduce_fine(owner, replace(record, shortfalls=shortfalls), day)
+        corrected[owner] = replace(fined, shortfalls=net_shortfalls(shortfalls, missing_wh))
     for owner, share_nano in _split_fines(corrected, day).items():
         record = corrected[owner]
         corrected[owner] = replace(record, due=Fines(record.due.fine_nano, share_nano))
@@ -88,12 +91,12 @@ def post_refunds(
 
 def _compute_missing_wh(
     records: Mapping[str, Fulfilment], day: DayReadings, divided: DividedDay
-) -> _EnergyByContract:
+) -> EnergyByContract:
     """Allocate the latest readings to the contracts that are not void, as the market would have."""
     index_of = {slot.start_s: index for index, slot in enumerate(day.prices.slots)}
     groups = [(owner, group) for owner, record in records.items() for group in record.obligations]
-    covered_wh: _EnergyByContract = {}
-    missing_wh: _EnergyByContract = {}
+    covered_wh: EnergyByContract = {}
+    missing_wh: EnergyByContract = {}
     # Sellers come first, because a microgrid's buyer owes only for the energy that they sent.
     for owner, group in sorted(groups, key=lambda pair: pair[1].side != Side.OFFER):
         start_s, shares = group.start_s, divided.corrected.get(owner)
@@ -116,7 +119,7 @@ def _is_valid(day: DayReadings, owner: str, counterparty: str) -> bool:
     return day.takes_part(owner) and day.takes_part(counterparty)
 
 
-def _excuse(item: Shortfall, missing_wh: _EnergyByContract, day: DayReadings) -> Shortfall:
+def _excuse(item: Shortfall, missing_wh: EnergyByContract, day: DayReadings) -> Shortfall:
     """Return a shortfall with the part of it for which nothing is due any more."""
     if not _is_valid(day, item.debtor, item.creditor):
         return replace(item, excused_wh=item.missing_wh, void=1)
@@ -182,4 +185,5 @@ def _split_fines(records: Mapping[str, Fulfilment], day: DayReadings) -> dict[st
 
 def _sum_fines_nano(record: Fulfilment) -> int:
     """Return the sum of a member's fine and its payments for joint defaults."""
-    return record.due.fine_nano + sum(item.due_nano for item in record.shortfalls if item.joint)
+    joint_nano = sum(item.due_nano for item in record.shortfalls if item.joint == JOINT)
+    return record.due.fine_nano + joint_nano

@@ -8,7 +8,9 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from operator import attrgetter
+from typing import Annotated
 
+from msgspec import Meta
 from msgspec.structs import replace
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, Wire
@@ -24,6 +26,8 @@ from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO, PartMicro
 
 FULFILMENT_SINCE = 7
 """First version of the rules that keeps these records, and corrects penalties after `final`."""
+JOINT, NETTED = 1, 2
+"""The values of `Shortfall.joint` besides 0. `NETTED` exists from rules 11."""
 
 
 class Shortfall(Wire, frozen=True):
@@ -42,12 +46,13 @@ class Shortfall(Wire, frozen=True):
     """Missing energy by the readings with which the slot became final."""
     price_micro_per_kwh: Natural
     """Amount that the debtor pays for each missing kWh."""
-    joint: Flag
-    """1 if the creditor fell short too. It then gets nothing, and any payment is a fine."""
+    joint: Annotated[int, Meta(ge=0, le=NETTED)]
+    """`JOINT` if the creditor fell short too and gets nothing, so that any payment is a fine.
+    `NETTED` if nothing is due for as much energy as the creditor lacks, which may be none."""
     loss_micro_per_kwh: Natural
     """The creditor's loss, on which the fine is based even if a joint default is free."""
     excused_wh: Natural
-    """Part of `missing_wh` for which nothing is due after corrections."""
+    """Part of `missing_wh` for which nothing is due, after netting and corrections."""
     void: Flag
     """1 if a party was not a member on that day, which excuses all of `missing_wh`."""
 
@@ -139,9 +144,11 @@ class Fulfilment(Wire, frozen=True):
     def undo_corrections(self) -> Fulfilment:
         """Return the record with the amounts that are on the daily bill."""
         shortfalls = [replace(item, excused_wh=0, void=0) for item in self.shortfalls]
-        return replace(self, shortfalls=shortfalls, due=self.charged)
+        return replace(self, shortfalls=net_shortfalls(shortfalls), due=self.charged)
 
 
+EnergyByContract = dict[tuple[int, int, Side], int]
+"""Energy in Wh, by the start of the slot, the contract's number and the party's side."""
 _START: Callable[[Shortfall | SlotObligations], int] = attrgetter("start_s")
 NO_FULFILMENT = Fulfilment([], [], None, [], None, NO_FINES, NO_FINES)
 FULFILMENT_LEAF = Leaf("fulfilment", Fulfilment, Privacy.OWNED, of_slot, of_a_slot=True)
@@ -155,6 +162,25 @@ def fulfilment_key(owner: str, market: str, day: str) -> str:
 def records_fulfilment(draft: Draft, market: str) -> bool:
     """Return whether a market with scores keeps these records."""
     return draft.rules_version >= FULFILMENT_SINCE and is_real_market(draft, market)
+
+
+def net_shortfalls(
+    shortfalls: Sequence[Shortfall], missing_wh: EnergyByContract | None = None
+) -> list[Shortfall]:
+    """Return the shortfalls, with those that are netted excused by what their creditors lack.
+
+    Args:
+        missing_wh: what each party lacks by corrected readings; by default, these shortfalls.
+    """
+    if missing_wh is None:
+        missing_wh = {(i.start_s, i.number, i.side): i.missing_wh for i in shortfalls}
+
+    def net(item: Shortfall) -> Shortfall:
+        other_side = Side.BID if item.side == Side.OFFER else Side.OFFER
+        offset_wh = missing_wh.get((item.start_s, item.number, other_side), 0)
+        return replace(item, excused_wh=min(item.missing_wh, item.excused_wh + offset_wh))
+
+    return [net(item) if item.joint == NETTED else item for item in shortfalls]
 
 
 def list_estimated(readings: Readings) -> set[str]:
@@ -191,7 +217,7 @@ def replace_shortfalls(
     by_owner: dict[str, list[Shortfall]] = defaultdict(list)
     for shortfall in shortfalls:
         by_owner[shortfall.debtor].append(shortfall)
-        if not shortfall.joint:
+        if shortfall.joint != JOINT:
             by_owner[shortfall.creditor].append(shortfall)
     changes: dict[str, tuple[Sequence[Shortfall], Sequence[Shortfall]]] = {}
     for owner in sorted(obligations):

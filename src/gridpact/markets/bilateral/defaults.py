@@ -11,13 +11,26 @@ from gridpact.core.codec import Name, Natural, PositiveQuantity, Quantity, Wire
 from gridpact.core.model import Contract, Side, SlotState, SlotTariff
 from gridpact.core.units import PERMILLE, ceil_divide, money_nano
 from gridpact.ledger.kernel import Draft, Leg, account_key
-from gridpact.ledger.rules.fulfilment import Shortfall, records_fulfilment, replace_shortfalls
+from gridpact.ledger.rules.fulfilment import (
+    JOINT,
+    NETTED,
+    Shortfall,
+    net_shortfalls,
+    records_fulfilment,
+    replace_shortfalls,
+)
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.obligations import Allocation, Obligation, SlotObligations
 from gridpact.ledger.settlement import deliverable_wh
 from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO
 from gridpact.markets.bilateral.delivery import ALLOCATIONS, Delivery
-from gridpact.markets.bilateral.rules import FineMode, JointDefault, PenaltyRules, bilateral_rules
+from gridpact.markets.bilateral.rules import (
+    NETTING_SINCE,
+    FineMode,
+    JointDefault,
+    PenaltyRules,
+    bilateral_rules,
+)
 from gridpact.markets.order_book.ledger.metered_volume import contracts_of
 
 PLEDGE = "pledge"
@@ -35,11 +48,11 @@ class Default(Wire, frozen=True):
     loss_micro_per_kwh: Quantity
     """The counterparty's loss per kWh of shortfall."""
     joint: Natural
-    """1 if the counterparty defaulted too."""
+    """As in `Shortfall`."""
 
     @property
     def loss_nano(self) -> int:
-        """The counterparty's loss; in a joint default, the loss that it would have had."""
+        """The loss that the counterparty has, or would have if it lacked nothing itself."""
         return money_nano(self.loss_micro_per_kwh, self.missing_wh)
 
 
@@ -98,15 +111,21 @@ def missing_pledges(
 
 
 def find_defaults(
-    deliveries: Collection[Delivery], tariff: SlotTariff
+    deliveries: Collection[Delivery], tariff: SlotTariff, rules: PenaltyRules, version: int
 ) -> Mapping[str, list[Default]]:
-    """Return a slot's defaults by member; curtailed energy is not a default."""
+    """Return a slot's defaults by member; curtailed energy is not a default.
+
+    Args:
+        version: the version of the rules in force.
+    """
+    is_netted = version >= NETTING_SINCE and rules.joint_default is JointDefault.FREE
     defaults = defaultdict(list)
     for delivery in deliveries:
         contracted_wh = deliverable_wh(delivery.contract)
         # The division is exact, because a contract stores twice its price.
         price = delivery.contract.price_sum_micro_per_kwh // 2
         short_wh = contracted_wh - delivery.given_wh, contracted_wh - delivery.taken_wh
+        joint = NETTED if is_netted else JOINT if all(short_wh) else 0
         sides = (
             (delivery.seller, Side.OFFER, delivery.buyer),
             (delivery.buyer, Side.BID, delivery.seller),
@@ -114,9 +133,7 @@ def find_defaults(
         for (owner, side, other), missing_wh in zip(sides, short_wh, strict=True):
             if missing_wh:
                 loss = loss_micro_per_kwh(side, price, tariff)
-                default = Default(
-                    delivery.contract.trade, other, missing_wh, loss, int(all(short_wh))
-                )
+                default = Default(delivery.contract.trade, other, missing_wh, loss, joint)
                 defaults[owner].append(default)
     return defaults
 
@@ -132,7 +149,7 @@ def _list_shortfalls(
     for owner in sorted(defaults):
         for default in defaults[owner]:
             delivery = by_trade[default.trade]
-            is_free = default.joint and rules.joint_default is JointDefault.FREE
+            is_free = default.joint == JOINT and rules.joint_default is JointDefault.FREE
             yield Shortfall(
                 start_s=start_s,
                 number=default.trade,
@@ -150,10 +167,9 @@ def _list_shortfalls(
 
 
 def _list_obligations(
-    allocation: Allocation, start_s: int, contracts: Sequence[Contract], defaults: Sequence[Default]
+    allocation: Allocation, start_s: int, contracts: Sequence[Contract], trades: Collection[int]
 ) -> Iterator[SlotObligations]:
-    """Yield all of a member's contracts on each side on which it has defaulted."""
-    trades = {default.trade for default in defaults}
+    """Yield all of a member's contracts on each side on which it has one of `trades`."""
     for side in sorted({contract.side for contract in contracts if contract.trade in trades}):
         own = [
             Obligation(contract.trade, contract.counterparty, deliverable_wh(contract))
@@ -172,19 +188,26 @@ def hold_for_defaults(
 ) -> None:
     """Replace the recorded defaults of a slot, and escrow their maximum cost."""
     rules = bilateral_rules(market).penalties
-    by_owner = find_defaults(deliveries, slot.tariff)
+    by_owner = find_defaults(deliveries, slot.tariff, rules, draft.rules_version)
     owners = {owner for delivery in deliveries for owner in (delivery.seller, delivery.buyer)}
     if records_fulfilment(draft, market.market):
         # An estimate may have replaced the reading behind an earlier default, which must go too.
         allocation = ALLOCATIONS[bilateral_rules(market).split]
+        shortfalls = list(_list_shortfalls(rules, start_s, deliveries, by_owner))
+        trades: dict[str, set[int]] = defaultdict(set)
+        for item in shortfalls:
+            trades[item.debtor].add(item.number)
+            if item.joint == NETTED:  # A correction of the creditor's reading changes the damages.
+                trades[item.creditor].add(item.number)
         obligations = {
-            owner: list(_list_obligations(allocation, start_s, contracts, by_owner.get(owner, [])))
+            owner: list(_list_obligations(allocation, start_s, contracts, trades[owner]))
             for owner, contracts in contracts_of(draft, market, start_s).items()
         }
         owners = set(obligations)
-        shortfalls = _list_shortfalls(rules, start_s, deliveries, by_owner)
         day = slot.tariff.billing_day
-        replace_shortfalls(draft, market.market, day, start_s, obligations, shortfalls)
+        replace_shortfalls(
+            draft, market.market, day, start_s, obligations, net_shortfalls(shortfalls)
+        )
     elif market.community_rules is not None:
         owners = set(contracts_of(draft, market, start_s))  # for the same reason
     for owner in sorted(owners):

@@ -5,24 +5,37 @@ who fulfilled their contracts in the round, in proportion to their credit.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from gridpact.core.model import BillLine, LineKind
-from gridpact.core.units import split_by_largest_remainder
+from gridpact.core.units import floor_divide, split_by_largest_remainder
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
-from gridpact.ledger.rules.fulfilment import FineBasis, Fines, records_fulfilment, update_fulfilment
+from gridpact.ledger.rules.fulfilment import (
+    JOINT,
+    NETTED,
+    FineBasis,
+    Fines,
+    records_fulfilment,
+    update_fulfilment,
+)
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import EndedRound
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.settlement import trade_id
 from gridpact.markets.bilateral.defaults import PLEDGE, Default, SlotDefaults, defaults_group
 from gridpact.markets.bilateral.rules import (
+    NETTING_SINCE,
     FineMode,
     JointDefault,
     PenaltyRules,
     bilateral_rules,
 )
+
+RATE_SCALE = 2**128
+"""Denominator of a fine per unit of credit, so large that rounding moves far less than a nano."""
 
 
 class SlotDefault(NamedTuple):
@@ -30,6 +43,13 @@ class SlotDefault(NamedTuple):
 
     start_s: int
     default: Default
+
+
+class PairFine(NamedTuple):
+    """The part of a member's fines that arises from its contracts with one counterparty."""
+
+    amount_nano: int
+    parties: Collection[str]
 
 
 def fine_nano(rules: PenaltyRules, loss_nano: int, lost_credit_micro: int) -> int:
@@ -53,7 +73,8 @@ def end_round(draft: Draft, market: Market, ended: EndedRound) -> None:
     day = ended.tariff.billing_day
     defaults = _release_defaults(draft, market.market, day)
     postings = SlotPostings(draft, ended.tariff)
-    for owner, lines in penalties(rules, market.market, defaults, ended).items():
+    by_owner = penalties(rules, market.market, defaults, ended, draft.rules_version)
+    for owner, lines in by_owner.items():
         postings.correct(owner, lines)  # a correction, because the bills have been issued
         if records_fulfilment(draft, market.market):
             # The lines of single trades have energy, and are in the record as shortfalls.
@@ -72,33 +93,87 @@ def penalties(
     market: str,
     defaults: Mapping[str, Sequence[SlotDefault]],
     ended: EndedRound,
+    version: int,
 ) -> dict[str, list[BillLine]]:
     """Return the lines of damages, fines and fine shares, by member in id order.
 
     Args:
         defaults: the round's defaults by member, sorted by slot and trade.
+        version: the version of the rules in force.
 
-    Source: [XIONG23], (32)-(34). Ours: a member that defaulted in the round gets no share; if no
-    eligible member has credit, the fine goes to the market fund.
+    Source: [XIONG23], (32)-(34). Ours: netting; a member that defaulted in the round gets no share;
+    if no eligible member has credit, the fine goes to the market fund.
     """
     if not defaults:
         return {}
     first_s = min(record.start_s for records in defaults.values() for record in records)
     lines = _PenaltyLines(market, ended, first_s)
+    netted_wh = {
+        (owner, start_s, default.trade): default.missing_wh
+        for owner, records in defaults.items()
+        for start_s, default in records
+        if default.joint == NETTED
+    }
+    fines = []
     for owner in sorted(defaults):
         to_share = _fines(rules, owner, defaults[owner], ended)
         lines.add_round_line(owner, LineKind.FINE, -sum(to_share.values()))
         for record in defaults[owner]:
-            other = record.default.counterparty
-            if not record.default.joint:
-                lines.add_trade_line(owner, LineKind.DAMAGES, record, -1)
-                lines.add_trade_line(other, LineKind.DAMAGES, record, 1)
+            start_s, default = record
+            other = default.counterparty
+            due_wh = default.missing_wh - netted_wh.get((other, start_s, default.trade), 0)
+            if default.joint != JOINT and due_wh > 0:
+                due = SlotDefault(start_s, replace(default, missing_wh=due_wh))
+                lines.add_trade_line(owner, LineKind.DAMAGES, due, -1)
+                lines.add_trade_line(other, LineKind.DAMAGES, due, 1)
             elif rules.joint_default is JointDefault.SHARED:
                 lines.add_trade_line(owner, LineKind.FINE, record, -1)
-                to_share[other] += record.default.loss_nano
-        for other in sorted(to_share):
-            lines.share(to_share[other], {owner, other})
-    return lines.close()
+                to_share[other] += default.loss_nano
+        fines += (PairFine(to_share[other], (owner, other)) for other in sorted(to_share))
+    compliant = sorted(set(ended.traders) - set(ended.defaulters))
+    credit_micro = {name: ended.after[name].credit_micro for name in compliant}
+    share = share_pooled if version >= NETTING_SINCE else share_singly
+    for name, amount_nano in share(fines, credit_micro).items():
+        lines.add_round_line(name, LineKind.FINE_SHARE, amount_nano)
+    return lines.list_by_member()
+
+
+def share_singly(fines: Iterable[PairFine], credit_micro: Mapping[str, int]) -> dict[str, int]:
+    """Share each fine by credit among these members, except its two parties.
+
+    Source: [XIONG23], (34).
+    """
+    shares_nano = dict.fromkeys(credit_micro, 0)
+    for amount_nano, parties in fines:
+        names = [name for name in credit_micro if name not in parties]
+        weights = [credit_micro[name] for name in names]
+        if any(weights):  # The market fund keeps a fine that no member is entitled to.
+            parts = split_by_largest_remainder(amount_nano, weights)
+            for name, part_nano in zip(names, parts, strict=True):
+                shares_nano[name] += part_nano
+    return shares_nano
+
+
+def share_pooled(fines: Iterable[PairFine], credit_micro: Mapping[str, int]) -> dict[str, int]:
+    """Return the shares of `share_singly`, but rounded once instead of for each fine.
+
+    Each fine pays a rate per unit of credit. A member gets the sum of all rates, less those of the
+    fines to which it is a party, so the time grows with fines plus members and not their product.
+    """
+    total_micro = sum(credit_micro.values())
+    own_rates = dict.fromkeys(credit_micro, 0)
+    pool_nano = 0
+    pool_rate = 0
+    for amount_nano, parties in fines:
+        excluded = [name for name in parties if name in credit_micro]
+        if eligible_micro := total_micro - sum(credit_micro[name] for name in excluded):
+            rate = floor_divide(amount_nano * RATE_SCALE, eligible_micro)
+            pool_nano += amount_nano
+            pool_rate += rate
+            for name in excluded:
+                own_rates[name] += rate
+    weights = [credit_micro[name] * (pool_rate - own_rates[name]) for name in credit_micro]
+    return dict(zip(credit_micro, split_by_largest_remainder(pool_nano, weights), strict=True))
 
 
 def _release_defaults(draft: Draft, market: str, billing_day: str) -> dict[str, list[SlotDefault]]:
@@ -144,29 +219,9 @@ class _PenaltyLines:
     def __init__(self, market: str, ended: EndedRound, first_start_s: int) -> None:
         self._market, self._ended, self._first_s = market, ended, first_start_s
         self._lines: dict[str, list[BillLine]] = defaultdict(list)
-        self._shares: dict[str, int] = defaultdict(int)
-        after = ended.after
-        self._compliant_credit = {
-            name: after[name].credit_micro
-            for name in sorted(set(ended.traders) - set(ended.defaulters))
-        }
 
-    def share(self, amount_nano: int, sides: Collection[str]) -> None:
-        """Share a fine by credit among members without a default, except the parties in `sides`.
-
-        Source: [XIONG23], (34).
-        """
-        names = [name for name in self._compliant_credit if name not in sides]
-        weights = [self._compliant_credit[name] for name in names]
-        if not any(weights):
-            return  # the market fund keeps a fine that no member is entitled to
-        for name, part in zip(names, split_by_largest_remainder(amount_nano, weights), strict=True):
-            self._shares[name] += part
-
-    def close(self) -> dict[str, list[BillLine]]:
-        """Add a bill line for each member's share of the fines, and return all lines by member."""
-        for name, amount_nano in self._shares.items():
-            self.add_round_line(name, LineKind.FINE_SHARE, amount_nano)
+    def list_by_member(self) -> dict[str, list[BillLine]]:
+        """Return all lines, by member in id order."""
         return {owner: self._lines[owner] for owner in sorted(self._lines)}
 
     def add_trade_line(self, owner: str, kind: LineKind, record: SlotDefault, sign: int) -> None:

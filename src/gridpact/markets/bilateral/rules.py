@@ -13,6 +13,8 @@ from gridpact.ledger.rules.genesis import PAPER_SCORING, Market
 
 PRICE_MAX = 2000
 """Highest tariff for settling a contract file, in currency per kWh."""
+NETTING_SINCE = 11
+"""First version of the rules that nets the parties' shortfalls, and shares fines in one pool."""
 
 
 class Split(IntEnum):
@@ -39,7 +41,8 @@ class JointDefault(IntEnum):
     SHARED = 1
     """Each pays the other's loss to the members who fulfilled their contracts."""
     FREE = 2
-    """No payment, as in the paper; two parties that collude to default lose little."""
+    """The party that lacks more pays damages for the difference, and before rules 11 nothing, as
+    in the paper. Two parties that collude to default lose little."""
 
 
 class PenaltyRules(Wire, frozen=True):
@@ -84,7 +87,7 @@ DEFAULT_RULES = BilateralRules(
 COMMUNITY_RULES = msgspec.structs.replace(
     DEFAULT_RULES, penalties=msgspec.structs.replace(PENALTIES, joint_default=JointDefault.FREE)
 )
-"""The defaults elsewhere. If both forecasts were too high, neither party has harmed the other."""
+"""The defaults elsewhere. Energy that both parties lack has harmed neither of them."""
 PAPER_RULES = msgspec.structs.replace(
     DEFAULT_RULES, penalties=PAPER_PENALTIES, scored_pair_wh=QUANTITY_MAX
 )

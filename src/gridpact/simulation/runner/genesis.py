@@ -37,6 +37,7 @@ from gridpact.ledger.rules.genesis import (
     Validator,
 )
 from gridpact.ledger.rules.interfaces import RULES_VERSION, SIMULATION_RULES
+from gridpact.ledger.rules.own_prices import OWN_PRICES_SINCE
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, SIMULATION_PARTY
 from gridpact.ledger.rules.transactions import NEGATIVE_RETAIL_SINCE, Kind
@@ -84,7 +85,7 @@ def genesis_of(
     if scenario.allowances is not None:
         extra_roles[ALLOWANCE_AUTHORITY] = Role.ALLOWANCE_AUTHORITY
     rules = RULES_VERSION
-    if scenario.version == 1 and not scenario.own_tariffs:
+    if scenario.version == 1:
         rules = _choose_version_1_rules(scenario, checks_carbon=checks_carbon, is_live=is_live)
     if rules >= SEPARATION_SINCE:
         # Otherwise the limit on an office's bookings would reject deposits and cap trades of goods.
@@ -106,6 +107,8 @@ def genesis_of(
 
 def _choose_version_1_rules(scenario: Scenario, *, checks_carbon: bool, is_live: bool) -> int:
     """Return the oldest rules that a scenario of version 1 can run, which keep its market root."""
+    if scenario.own_tariffs:
+        return OWN_PRICES_SINCE
     if build_fuels(scenario):
         return FUELS_SINCE
     retail = (s.prices_micro_per_kwh for s in scenario.tariff.series if s.price == "retail")

@@ -99,6 +99,27 @@ def test_a_joint_default_costs_only_the_fine():
     assert members["total"].to_list() == pytest.approx([-0.15, -0.16])
 
 
+@pytest.mark.filterwarnings("ignore::gridpact.core.errors.SettingWarning")
+@pytest.mark.parametrize(
+    ("seller_lacks", "buyer_lacks", "ours", "paper"),
+    [
+        (8, 0, 0.76, 0.76),
+        (8, 0.001, 0.759905, 0),
+        (8, 6, 0.19, 0),
+        (8, 8, 0, 0),
+        (6, 8, -0.19, 0),
+    ],
+)
+def test_the_party_that_lacks_more_pays_for_the_difference(seller_lacks, buyer_lacks, ours, paper):
+    """Each side loses 9.5 cents for each kWh that the other lacks."""
+    contracts, readings = build_day([12], [12])
+    readings = readings.assign(import_kwh=[0, 10 - buyer_lacks], export_kwh=[10 - seller_lacks, 0])
+    prices = {"retail": 0.32, "feed_in": 0.08, "network_fee": 0.05}
+    for penalties, to_buyer in (("ours", ours), ("paper", paper)):
+        tables = settle(contracts.assign(price=0.175), readings, penalties=penalties, **prices)
+        assert tables["members"]["damages"].to_list() == pytest.approx([to_buyer, -to_buyer])
+
+
 @pytest.mark.parametrize("rows", [[0], [1], [4], [5], [6], [7], [4, 5]])
 def test_a_missing_reading_is_rejected_with_its_meter_and_time(rows):
     contracts, readings = build_day([12], [11, 12, 13, 14])

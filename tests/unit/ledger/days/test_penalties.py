@@ -28,10 +28,11 @@ from gridpact.ledger.rules.transactions import Kind, RaiseRules
 from gridpact.ledger.scores import scoring
 from gridpact.ledger.settlement.composite_score import CompositeParts
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
-from gridpact.markets.bilateral.rules import DEFAULT_RULES, bilateral_market
+from gridpact.markets.bilateral.rules import COMMUNITY_RULES, DEFAULT_RULES, bilateral_market
 
 CENT = 10**7
 BILATERAL = replace(bilateral_market(MARKET, LENGTH_S), scores=HOUSEHOLD_SCORING)
+NETTING = replace(BILATERAL, rules=COMMUNITY_RULES)
 MICROGRID = Market(MARKET, LENGTH_S, "microgrid", RULES, None, HOUSEHOLD_SCORING, Deviations())
 OTHERS = {"ada": [-4_000], "ben": [-1_000], "mill": [1_000]}
 
@@ -207,6 +208,51 @@ def test_a_joint_default_is_refunded_by_those_who_shared_it():
     bench.deliver(OTHERS | {"sun": [3_000], "ada": [-3_000]})
     assert bill_penalties(bench) == {"sun": -15, "ada": -5, "ben": 10, "mill": 10}
     assert correct(bench, sun=4_000) == {"ada": -5, "ben": 2.5, "mill": 2.5}
+
+
+def list_damages(bench, member):
+    """Return the cents of damages that a member sees, and whether each is marked as corrected."""
+    view = SimpleNamespace(get=bench.view.get, genesis=bench.genesis)
+    penalties = _read_day(view, member, date.fromisoformat(DAY)).penalties
+    return [(item.amount_nano / CENT, item.is_corrected) for item in penalties if item.shortfall]
+
+
+def test_corrections_net_the_shortfalls_again_and_leave_the_fines_whole():
+    bench = sign_contracts(market=NETTING)
+    bench.deliver(OTHERS | {"sun": [0], "ada": [-3_000]})
+    # Sun pays damages for 3 kWh, and a fine of 80 % of Ada's loss on all 4.
+    first = {"sun": -45 - 48, "ada": 45, "ben": 24, "mill": 24}
+    assert bill_penalties(bench) == first
+    assert (list_damages(bench, "sun"), list_damages(bench, "ada")) == (
+        [(-45, False)],
+        [(0, False), (45, False)],
+    )
+    assert correct(bench, ada=-4_000) == first | {"sun": -60 - 48, "ada": 60}
+    assert correct(bench, ada=-1_000) == first | {"sun": -15 - 48, "ada": 15}
+    # Ada now lacks 3 kWh and Sun nothing, but only 1 kWh was held against her in time.
+    assert correct(bench, sun=4_000) == {"sun": 5, "ada": -5}
+    assert list_damages(bench, "sun") == [(5, True), (0, True)]
+    assert correct(bench, sun=0, ada=-3_000) == first
+
+
+def test_a_shortfall_that_only_a_correction_shows_lowers_the_damages_but_costs_nothing():
+    bench = sign_contracts(market=NETTING)
+    bench.deliver(OTHERS | {"sun": [3_000]})
+    assert bill_penalties(bench) == {"sun": -15, "ada": 15}
+    assert correct(bench, ada=0) == {}
+
+
+def test_a_slot_that_became_final_under_rules_10_is_never_netted():
+    bench = sign_contracts(slots=2, rules=10, market=NETTING)
+    others = {name: values * 2 for name, values in OTHERS.items()}
+    bench.deliver(others | {"sun": [0, 0], "ada": [-3_000] * 2}, last=Phase.SETTLED)
+    bench.move(Phase.FINAL)
+    assert bench.apply(Kind.RAISE_RULES, RaiseRules(11, 0)) == Verdict.ACCEPTED
+    bench.move(Phase.FINAL, first_s=slot_start(1))
+    first = {"sun": -45 - 96, "ada": 45, "ben": 48, "mill": 48}
+    assert bill_penalties(bench) == first
+    bench.import_file({"ada": [-4_000] * 2})
+    assert bill_penalties(bench, NEXT_PERIOD) == first | {"sun": -60 - 96, "ada": 60}
 
 
 @pytest.mark.parametrize("estimated", ["sun", "ada"])

@@ -1,6 +1,8 @@
 """Hand-computed damages, fines and fine shares; see [XIONG23], (32)-(34)."""
 
+from fractions import Fraction
 from itertools import pairwise
+from random import Random
 
 import msgspec
 import pytest
@@ -19,7 +21,7 @@ from gridpact.ledger.scores.scoring import NEW_MEMBER
 from gridpact.ledger.settlement import Registers
 from gridpact.markets.bilateral.io.contracts import FileContract
 from gridpact.markets.bilateral.io.settlement import FileSettlement, Round
-from gridpact.markets.bilateral.penalties import fine_nano
+from gridpact.markets.bilateral.penalties import PairFine, fine_nano, share_pooled, share_singly
 from gridpact.markets.bilateral.rules import (
     DEFAULT_RULES,
     PAPER_PENALTIES,
@@ -130,6 +132,37 @@ def test_a_shortfall_within_the_tolerance_costs_damages_and_no_fine(missing_wh: 
     excused = missing_wh <= 500
     assert (LineKind.FINE in {line.kind for line in bench.lines["sol"]}) is not excused
     assert credit(bench)["sol"] == (100 if excused else 0)
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_pooled_fines_are_within_a_nano_of_the_exact_shares(seed: int) -> None:
+    rng = Random(seed)
+    names = [f"m{number}" for number in range(8)]
+    compliant = names[: rng.randrange(7)]
+    credit_micro = {name: rng.choice([0, 1, rng.randrange(10**8)]) for name in compliant}
+    fines = [PairFine(rng.randrange(10 ** rng.randrange(16)), rng.sample(names, 2)) for _ in names]
+    exact = dict.fromkeys(compliant, Fraction())
+    for amount_nano, parties in fines:
+        eligible = {n: micro for n, micro in credit_micro.items() if micro and n not in parties}
+        for name, micro in eligible.items():
+            exact[name] += Fraction(amount_nano * micro, sum(eligible.values()))
+    pooled = share_pooled(fines, credit_micro)
+    assert sum(pooled.values()) == sum(share_singly(fines, credit_micro).values())
+    assert all(abs(pooled[name] - exact[name]) < 1 for name in compliant)
+
+
+def test_pooling_reads_credit_in_proportion_to_fines_plus_members() -> None:
+    reads = []
+
+    class Credit(dict[str, int]):
+        def __getitem__(self, name: str) -> int:
+            reads.append(name)
+            return super().__getitem__(name)
+
+    credit_micro = Credit({f"m{number}": 10**6 for number in range(300)})
+    shares = share_pooled([PairFine(299, ("sol", name)) for name in credit_micro], credit_micro)
+    assert set(shares.values()) == {299}
+    assert len(reads) <= 2 * (300 + 300)
 
 
 def test_a_greater_shortfall_never_costs_less() -> None:

@@ -89,7 +89,7 @@ def clear_bilateral(
     inputs = read_inputs(file, readings, options)
     warn_of_unused_columns(file, inputs.table.source.unused)
     warn_of_unused_columns(readings, inputs.metered.unused_columns)
-    settlement = settle(inputs, options.tariff, options.rules, options.scoring)
+    settlement = settle(inputs, options)
     if output is not None:
         write_table(output, tabulate_contracts(settlement, inputs.table))
     if as_json:

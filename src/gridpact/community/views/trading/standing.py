@@ -16,6 +16,7 @@ from gridpact.core.text.translation import Energy, Message, join_messages
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.fulfilment import (
+    JOINT,
     NO_FULFILMENT,
     Fulfilment,
     RoundResult,
@@ -54,6 +55,13 @@ class Penalty:
     end_s: int = 0
     """End of the last of these slots, in Unix seconds."""
 
+    @property
+    def is_joint(self) -> bool:
+        """Whether the amount is for contracts on which both parties fell short."""
+        item = self.shortfall
+        is_netted = item is not None and item.excused_wh > 0 and not self.is_corrected
+        return is_netted or (item is not None and item.joint == JOINT)
+
     def explain(self, names: Mapping[str, str]) -> Message:
         """Return the reason for the amount. Members without a name are called by their id."""
         if (item := self.shortfall) is None:
@@ -78,6 +86,13 @@ class Penalty:
             )
         if not item.excused_wh:
             return reason
+        if not self.is_corrected:
+            netting = Message(
+                "{creditor} fell short too, so nothing is due for {energy} of that.",
+                creditor=creditor,
+                energy=Energy(item.excused_wh),
+            )
+            return join_messages(" ", reason, netting)
         correction = Message(
             "After a correction, nothing is due for {energy} of that.",
             energy=Energy(item.excused_wh),
@@ -233,6 +248,7 @@ def _merge_shortfalls(member: str, record: Fulfilment, length_s: int) -> Iterato
         if not own or item.start_s > own[-1][-1].start_s + length_s:
             own.append([])
         own[-1].append(item)
+    charged = set(record.undo_corrections().shortfalls)
     for run in sorted(
         (run for own in runs.values() for run in own), key=lambda run: run[0].start_s
     ):
@@ -243,11 +259,14 @@ def _merge_shortfalls(member: str, record: Fulfilment, length_s: int) -> Iterato
             missing_wh=sum(item.missing_wh for item in run),
             excused_wh=sum(item.excused_wh for item in run),
         )
-        kind: PenaltyKind = "fines" if first.joint else "damages_paid"
+        kind: PenaltyKind = "fines" if first.joint == JOINT else "damages_paid"
         amount_nano = -total.due_nano
         if first.creditor == member:
             kind, amount_nano = "damages_received", total.due_nano
-        yield Penalty(kind, amount_nano, total.excused_wh > 0, total, run[-1].start_s + length_s)
+        is_corrected = not charged.issuperset(run)
+        # The other party's shortfall says nothing if the member's own has outweighed it all along.
+        if first.debtor == member or is_corrected or total.excused_wh < total.missing_wh:
+            yield Penalty(kind, amount_nano, is_corrected, total, run[-1].start_s + length_s)
 
 
 def _list_contracts(view: LedgerView, member: str) -> list[OpenContract]:

@@ -12,6 +12,7 @@ from gridpact.core.model import SlotTariff
 from gridpact.core.units import MICRO_PER_CURRENCY, SECONDS_PER_MINUTE
 from gridpact.energy.tables.column_values import choose_zone
 from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, PAPER_SCORING
+from gridpact.ledger.rules.interfaces import RULES_VERSION, SIMULATION_RULES
 from gridpact.ledger.settlement.scores import ScoreRules
 from gridpact.markets.bilateral.io.contracts import LONGEST_S
 from gridpact.markets.bilateral.io.settings import SPLITS
@@ -19,6 +20,7 @@ from gridpact.markets.bilateral.rules import COMMUNITY_RULES, PAPER_RULES, PRICE
 
 RULES = {"ours": COMMUNITY_RULES, "paper": PAPER_RULES}
 _SCORING = {"ours": HOUSEHOLD_SCORING, "paper": PAPER_SCORING}
+_VERSIONS = {"ours": RULES_VERSION, "paper": SIMULATION_RULES}
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +30,8 @@ class FileOptions:
     tariff: SlotTariff
     rules: BilateralRules
     scoring: ScoreRules
+    version: int
+    """Version of the ledger's rules that the penalties follow."""
     length_s: int | None
     """Length of each contract, or None to infer it from the starts."""
     time_zone: str | None
@@ -67,6 +71,7 @@ def parse_options(
         SlotTariff(_to_micro(retail), _to_micro(feed_in), _to_micro(network_fee), "file", ""),
         replace(RULES[penalties], split=SPLITS[split]),
         ScoreRules(tolerance_permille=_SCORING[penalties].tolerance_permille),
+        _VERSIONS[penalties],
         None if contract_minutes is None else int(contract_minutes) * SECONDS_PER_MINUTE,
         time_zone,
         spell,

@@ -10,6 +10,7 @@ import msgspec
 
 from gridpact.core.model import BillLine, Contract, LineKind, Quality, Reading, Side, SlotTariff
 from gridpact.core.units import split_by_largest_remainder
+from gridpact.ledger.rules.interfaces import SIMULATION_RULES
 from gridpact.ledger.scores.scoring import NEW_MEMBER, aggregate_deals, evaluate_round
 from gridpact.ledger.settlement import Registers, contract_lines, scores, trade_id
 from gridpact.ledger.settlement.score_parts import ScoreParts
@@ -26,6 +27,7 @@ from gridpact.markets.sharing.io.allocations import EXPORT, IMPORT
 
 if TYPE_CHECKING:
     from gridpact.markets.bilateral.io.inputs import Inputs
+    from gridpact.markets.bilateral.io.options import FileOptions
 
 MARKET = "file"
 """Placeholder for the market id in references."""
@@ -55,9 +57,7 @@ class FileSettlement:
         )
 
 
-def settle(
-    inputs: Inputs, tariff: SlotTariff, rules: BilateralRules, scoring: ScoreRules
-) -> FileSettlement:
+def settle(inputs: Inputs, options: FileOptions) -> FileSettlement:
     """Settle every metered interval, and charge penalties at the end of each local day.
 
     All members start without credit.
@@ -75,9 +75,8 @@ def settle(
     imports_wh = metered.amounts[IMPORT]
     result = FileSettlement(scores=dict.fromkeys(metered.meters, NEW_MEMBER))
     for number, (day, rows) in enumerate(days.items(), start=1):
-        round_ = Round(
-            result, msgspec.structs.replace(tariff, billing_day=day.isoformat()), rules, scoring
-        )
+        tariff = msgspec.structs.replace(options.tariff, billing_day=day.isoformat())
+        round_ = Round(result, tariff, options.rules, options.scoring, options.version)
         for row in rows:
             if signed := by_start.get(starts_s[row]):
                 parties = {name for deal in signed for name in (deal.seller, deal.buyer)}
@@ -107,9 +106,11 @@ class Round:
         tariff: SlotTariff,
         rules: BilateralRules,
         scoring: ScoreRules = PAPER_RULES,
+        version: int = SIMULATION_RULES,
     ) -> None:
         self._result, self._tariff, self._rules = result, tariff, rules
         self._scoring = scoring
+        self._version = version
         self._lines: dict[str, list[BillLine]] = defaultdict(list)
         self._deliveries: list[scores.Delivery] = []
         self._defaults: dict[str, list[SlotDefault]] = defaultdict(list)
@@ -143,7 +144,8 @@ class Round:
             lines = self._lines[owner]
             for copy in copies:
                 lines += contract_lines(MARKET, start_s, copy, counted_wh[copy.trade], self._tariff)
-        for owner, defaults in find_defaults(deliveries, self._tariff).items():
+        by_owner = find_defaults(deliveries, self._tariff, self._rules.penalties, self._version)
+        for owner, defaults in by_owner.items():
             self._defaults[owner] += [SlotDefault(start_s, default) for default in defaults]
         self._deliveries += [delivery.for_scores() for delivery in deliveries]
 
@@ -168,7 +170,8 @@ class Round:
             for delivery in self._deliveries
         )
         ended = evaluate_round(self._tariff, self._result.scores, dealt, self._scoring)
-        for owner, lines in penalties(self._rules.penalties, MARKET, self._defaults, ended).items():
+        by_owner = penalties(self._rules.penalties, MARKET, self._defaults, ended, self._version)
+        for owner, lines in by_owner.items():
             self._result.lines[owner] += lines
             self._charge(owner, lines)
         self._result.scores = after_round(

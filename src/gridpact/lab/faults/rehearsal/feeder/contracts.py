@@ -46,8 +46,7 @@ class Shortfall(NamedTuple):
     creditor: str
     missing_wh: int
     loss_micro_per_kwh: int
-    is_joint: bool
-    """Whether the creditor fell short too, so that no damages are due."""
+    contracted_wh: int
 
 
 class Round(NamedTuple):
@@ -165,7 +164,7 @@ class ContractRecomputation(Recomputation):
                 missing = [max(0, energy_wh - readings[o.member][o.side]) for o in (bid, offer)]
                 for own, other, loss in ((bid, offer, price - bottom), (offer, bid, top - price)):
                     if missing_wh := missing[own.side]:
-                        yield Shortfall(hour, own, other.member, missing_wh, loss, all(missing))
+                        yield Shortfall(hour, own, other.member, missing_wh, loss, energy_wh)
 
     def _end_round(self, day: str) -> Round:
         """Move each member's credit, and fine those that have missed more than the tolerance."""
@@ -200,13 +199,14 @@ class ContractRecomputation(Recomputation):
         """Return each member's amount due for a day, less the refunds from corrections."""
         result, owed_nano = self.rounds[day], Counter[str]()
         left_wh, loss_nano, fines_nano = Counter[str](), Counter[str](), Counter[str]()
-        for hour, (member, side, *_), creditor, first_wh, loss, is_joint in result.shortfalls:
+        for hour, (member, side, *_), creditor, first_wh, loss, contracted_wh in result.shortfalls:
             settled_wh = self._readings[self.days[day][hour]][member][side]
             due_wh = max(0, first_wh - max(0, self.files[day][member][hour][side] - settled_wh))
             loss_nano[member] += due_wh * loss
             left_wh[member] += due_wh
-            if not is_joint:
-                owed_nano.update({member: due_wh * loss, creditor: -due_wh * loss})
+            covered_wh = self.files[day][creditor][hour][SELL if side == BUY else BUY]
+            damages_nano = loss * max(0, due_wh - max(0, contracted_wh - covered_wh))
+            owed_nano.update({member: damages_nano, creditor: -damages_nano})
         for member in result.fines_nano:
             before, contracted_wh = result.credit_micro[member], result.contracted_wh[member]
             if _is_default(left_wh[member], contracted_wh):
