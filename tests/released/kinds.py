@@ -186,4 +186,5 @@ LEDGERS = {
     "renamed-points": World(rename_points),
     "fuels": World(WORLDS["fuel"]),
     "overrides": World(WORLDS["override_devices"], has_bare_barrier=True),
+    "ceilings": World(WORLDS["certificate_ceilings"], has_bare_barrier=True),
 }

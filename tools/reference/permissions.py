@@ -170,7 +170,7 @@ PERMISSIONS = (
     ),
     Permission(
         "Allocate carbon, issue certificates",
-        "member_carbon slot_carbon issue_certificates",
+        "member_carbon slot_carbon certificate_ceilings issue_certificates",
         office="yes",
         operators="checked",
     ),

@@ -1,8 +1,10 @@
 """The issuer's duties to issue and expire certificates, and members' retirements."""
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from datetime import date, timedelta
 from functools import lru_cache
+from math import ceil
 from typing import cast
 
 from gridpact.core.model.certificates import (
@@ -16,9 +18,12 @@ from gridpact.core.model.certificates import (
     Zone,
     ZoneDay,
 )
-from gridpact.ledger.certificates.devices import LOAD
+from gridpact.core.text.times import zone_of
+from gridpact.ledger.certificates.ceilings import CEILINGS_SINCE, needs_ceilings
+from gridpact.ledger.certificates.devices import LOAD, output_max_wh
 from gridpact.ledger.certificates.issuance import list_uncertified
 from gridpact.ledger.certificates.keys import (
+    ceilings_key,
     final_slots_key,
     holding_key,
     measured_key,
@@ -27,12 +32,14 @@ from gridpact.ledger.certificates.keys import (
     zone_key,
 )
 from gridpact.ledger.certificates.transactions import (
+    Ceilings,
     ExpireCertificates,
     IssueCertificates,
     IssuePayload,
     Pick,
     RetireCertificates,
     RetirePayload,
+    StateCeilings,
 )
 from gridpact.ledger.days.trading import PRO_RATA_SINCE, has_estimated_output
 from gridpact.ledger.days.types import CommunityDay, day_key
@@ -41,6 +48,7 @@ from gridpact.ledger.rules.interfaces import SIMULATION_RULES
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.operations.agents.standard_profile import StandardProfile
 from gridpact.operations.duty import Context, Request
 from gridpact.operations.goods import read_rules_version
 from gridpact.operations.view import LedgerView
@@ -52,13 +60,16 @@ Devices = Mapping[str, tuple[str, Device]]
 
 
 def issue_certificates(context: Context) -> Iterator[Request]:
-    """Certify the measured output of every final day since the last one that has certificates."""
+    """Certify the measured output of every final day since the last one that has certificates.
+
+    A day's ceilings are stated as soon as it opens, and at the latest before its certificates.
+    """
     view, market = context.view, context.market
     schedule = view.get(schedule_key(market.market), Schedule)
     devices = view.scan("device/", Device)
     if schedule is None or not schedule.last_day or not devices:
         return
-    if view.pending(Kind.ISSUE_CERTIFICATES):
+    if view.pending(Kind.ISSUE_CERTIFICATES) or view.pending(Kind.CERTIFICATE_CEILINGS):
         return
     last_day = find_last_final_day(schedule)
     for zone in sorted({device.terms.zone for device in devices.values()}):
@@ -67,6 +78,9 @@ def issue_certificates(context: Context) -> Iterator[Request]:
             for key, device in devices.items()
             if device.terms.zone == zone and device.terms.technology != LOAD
         }
+        bounded = _sum_bounded_output_wh(view, market, of_zone)
+        for plan in context.list_plans() if bounded else ():
+            yield from _plan_ceilings(context, zone, plan.day.day, plan.starts, bounded)
         # Oldest first, because energy short of a whole certificate is carried to the next day.
         for day in reversed(list(_list_uncertified_days(view, market, zone, last_day, of_zone))):
             measured = {
@@ -78,10 +92,42 @@ def issue_certificates(context: Context) -> Iterator[Request]:
             terms = cast("TermsHistory", view.value(terms_key(market.market))).on(day)
             due_s = final.starts_s[-1] + market.slot_length_s
             due_s += terms.timetable.readings_s if terms.timetable else 0
-            for request in plan_issuance(
-                view, market, zone, day, measured, read_rules_version(view)
-            ):
+            starts = range(final.starts_s[0], final.starts_s[-1] + 1, market.slot_length_s)
+            ceilings = list(_plan_ceilings(context, zone, day, starts, bounded))
+            version = read_rules_version(view)
+            for request in ceilings or plan_issuance(view, market, zone, day, measured, version):
                 yield request._replace(due_s=due_s)
+
+
+def _sum_bounded_output_wh(view: LedgerView, market: Market, devices: Devices) -> dict[str, int]:
+    """Return the highest output in a slot of each member that needs ceilings."""
+    by_owner: dict[str, list[Device]] = defaultdict(list)
+    for owner, device in devices.values() if read_rules_version(view) >= CEILINGS_SINCE else ():
+        by_owner[owner].append(device)
+    return {
+        owner: sum(output_max_wh(plant.terms, market.slot_length_s) for plant in plants)
+        for owner, plants in by_owner.items()
+        if needs_ceilings(view, owner, plants)
+    }
+
+
+def _plan_ceilings(
+    context: Context, zone: str, day: str, starts: range, output_wh: Mapping[str, int]
+) -> Iterator[Request]:
+    """Yield the members' output under a clear sky, unless the ledger has it already."""
+    view, market = context.view, context.market.market
+    time_zone = cast("TermsHistory", view.value(terms_key(market))).on(day).time_zone
+    for owner, max_wh in output_wh.items():
+        ceilings = Ceilings(owner, starts.start, _list_clear_sky_wh(time_zone, starts, max_wh))
+        if view.get(ceilings_key(owner, market, day), Ceilings) != ceilings:
+            what = f"state the ceilings for the certificates of {day}"
+            yield Request(Kind.CERTIFICATE_CEILINGS, StateCeilings(zone, day, 0), ceilings, what)
+
+
+@lru_cache(maxsize=2**12)  # The duty asks for every unfinished day after every block.
+def _list_clear_sky_wh(time_zone: str, starts: range, max_wh: int) -> list[int]:
+    sun = StandardProfile(zone_of(time_zone))
+    return [ceil(max_wh * sun.compute_clear_sky_share(at_s, at_s + starts.step)) for at_s in starts]
 
 
 def expire_certificates(context: Context) -> Iterator[Request]:

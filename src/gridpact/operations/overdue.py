@@ -39,6 +39,7 @@ _PREREQUISITES: dict[_Work, set[_Work]] = {
         _FINAL,
     },
     _FINAL: {(Kind.PHASE, Phase.SETTLED), (Kind.SLOT_CARBON, 0), _FINAL},
+    (Kind.CERTIFICATE_CEILINGS, 0): {_FINAL},
     (Kind.ISSUE_CERTIFICATES, 0): {_FINAL, (Kind.ISSUE_CERTIFICATES, 0)},
     (Kind.ADVANCE_CYCLE, 0): {_FINAL, (Kind.ADVANCE_CYCLE, 0)},
 }

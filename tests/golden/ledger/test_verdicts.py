@@ -828,6 +828,7 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("override_devices", override_cases.list_rows(row(Kind.OVERRIDE_DEVICES))),
     ("record_identity", oversight_cases.list_identity_rows(row(Kind.RECORD_IDENTITY))),
     ("request_prices", oversight_cases.list_price_request_rows(row(Kind.REQUEST_PRICES))),
+    ("certificate_ceilings", goods_cases.list_ceilings_rows(row(Kind.CERTIFICATE_CEILINGS))),
     ("storage_clearing", bargain_cases.list_storage_rows(row(Kind.STORAGE_CLEARING), OPERATOR)),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
@@ -852,6 +853,7 @@ WORLDS["own_prices"] = fuel_cases.world
 WORLDS["override_devices"] = override_cases.world
 WORLDS["record_identity"] = fuel_cases.world
 WORLDS["request_prices"] = oversight_cases.world
+WORLDS["certificate_ceilings"] = goods_cases.ceilings_world
 WORLDS["storage_clearing"] = bargain_cases.storage_world
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""

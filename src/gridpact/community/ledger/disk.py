@@ -48,6 +48,7 @@ MEMBER_DAYS = frozenset(
         "paired-day",
         "own-price-day",
         "plant-day",
+        "certificate-ceilings",
         "certificate-trades",
     )
 )

@@ -10,11 +10,12 @@ from gridpact.community.office import Task
 from gridpact.community.trading.unit_limits import read_rating
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
-from gridpact.core.model.certificate_schemes import SCHEMES
-from gridpact.core.model.certificates import MeasuredDay
+from gridpact.core.model.certificate_schemes import SCHEMES, SOLAR
+from gridpact.core.model.certificates import Device, MeasuredDay
 from gridpact.core.text.translation import Energy, Message, join_messages
 from gridpact.ledger.carbon.closed_days import find_last_closed_day
 from gridpact.ledger.carbon.fuels import FUELS_SINCE, SetFuel
+from gridpact.ledger.certificates.ceilings import CEILINGS_SINCE
 from gridpact.ledger.certificates.keys import device_key, measured_key
 from gridpact.ledger.rules.fuel_history import Fuel, list_fuels
 from gridpact.ledger.rules.seats import get_seats
@@ -52,11 +53,15 @@ def find_first_open_day(office: Office) -> date:
     return first_day
 
 
-def require_carbon_rules(office: Office, where: str) -> None:
-    """Raise InputError if the validators' rules know neither fuels nor signed intensities."""
+def _has_rules(office: Office, version: int) -> bool:
     # A ledger without partners gets the latest rules with the office's next write.
     is_shared = len(get_seats(office.genesis, office.view).active) > 1
-    if is_shared and office.rules_version < FUELS_SINCE:
+    return not is_shared or office.rules_version >= version
+
+
+def require_carbon_rules(office: Office, where: str) -> None:
+    """Raise InputError if the validators' rules know neither fuels nor signed intensities."""
+    if not _has_rules(office, FUELS_SINCE):
         text = Message(
             "Fuels and series of carbon intensities need rules version {version}. Propose it to "
             "the validators first.",
@@ -104,12 +109,16 @@ def plan_fuels(office: Office, people: Sequence[Person], entries: Sequence[Table
 
 
 def _adds_certified_battery(office: Office, person: Person, site: Site) -> bool:
-    """Return whether a battery and a certified plant begin to share a member's meter."""
+    """Return whether a battery and a certified plant without ceilings begin to share a meter."""
     scheme = SCHEMES.get(office.settings.certificates)
     if not (scheme and site.technology in scheme.technologies and person.member.holdings):
         return False
     known_w = read_rating(office, person.id).battery_w
-    if device_key(person.id, f"{person.id}-plant") in office.entries:
+    plant = office.value(device_key(person.id, f"{person.id}-plant"), Device)
+    technology = plant.terms.technology if plant else site.technology
+    if technology in SOLAR and _has_rules(office, CEILINGS_SINCE):
+        return False
+    if plant:
         return bool(site.battery_w and not known_w)
     return bool(site.plant_w and (known_w if site.battery_w is None else site.battery_w))
 

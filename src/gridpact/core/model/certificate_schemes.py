@@ -4,12 +4,12 @@ from gridpact.core.model.certificates import Scheme
 
 MWH = 1_000_000
 """One megawatt-hour, in Wh."""
+SOLAR = ("pv-rooftop", "pv-utility")
 RENEWABLE = [
     "biomass",
     "geothermal",
     "hydro",
-    "pv-rooftop",
-    "pv-utility",
+    *SOLAR,
     "wind-offshore",
     "wind-onshore",
 ]

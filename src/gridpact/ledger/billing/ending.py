@@ -4,7 +4,7 @@ import msgspec
 
 from gridpact.core.model import Verdict
 from gridpact.ledger.billing.day_bills import check_billed
-from gridpact.ledger.certificates.keys import PLANT_DAY, SLOT_TRADES
+from gridpact.ledger.certificates.keys import CEILINGS, PLANT_DAY, SLOT_TRADES
 from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.days.goods import GOODS_DAY
 from gridpact.ledger.days.memberships import keeps_days
@@ -63,6 +63,7 @@ def apply_end(claimed: DeferredContext, body: EndDay, _: None) -> Verdict:
         GOODS_DAY,
         SLOT_TRADES,
         PLANT_DAY,
+        CEILINGS,
         OWN_PRICE_DAY_LEAF.name,
     ):
         for state_key in draft.group(f"{what}/{body.market}/{body.day}"):

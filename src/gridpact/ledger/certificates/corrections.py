@@ -172,7 +172,7 @@ def _withdraw_above_limit(rules: Rules, draft: Draft, market: Market, owner: str
     measured = draft.require(measured_key(owner, day), MeasuredDay)
     registers = {entry.register: entry for entry in measured.registers}
     given_wh = {name: entry.given_wh for name, entry in registers.items()}
-    allowed_wh = deduct_excess(draft, version, market, owner, measured.starts_s, given_wh)
+    allowed_wh = deduct_excess(draft, version, market, owner, day, measured.starts_s, given_wh)
     for name, device in devices_of(draft, owner).items():
         register = registers.get(register_of(name, device))
         if register is not None and is_certifiable(draft, owner, device, day):

@@ -2,6 +2,7 @@
 
 from gridpact.core.model import Role
 from gridpact.ledger.certificates import (
+    ceilings,
     corrections,
     device_readings,
     devices,
@@ -28,6 +29,14 @@ CERTIFICATE_KINDS: dict[int, KindRule] = {
         effect=devices.apply_enlargement,
         rank=75,
         since=devices.ENLARGEMENT_SINCE,
+    ),
+    Kind.CERTIFICATE_CEILINGS: KindRule(
+        Role.ISSUER,
+        ceilings.state_ceilings,
+        effect=ceilings.apply_ceilings,
+        rank=76,
+        since=ceilings.CEILINGS_SINCE,
+        names=lambda stated: (stated.owner,),
     ),
     Kind.DEVICE_READINGS: KindRule(
         Role.METER | Role.METERING_OPERATOR, device_readings.report_device, since=5

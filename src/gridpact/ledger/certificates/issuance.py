@@ -23,6 +23,7 @@ from gridpact.core.model.certificates import (
 )
 from gridpact.core.units import ceil_divide, floor_divide
 from gridpact.ledger.certificates.bundles import add_by_slot, bundle_of, split
+from gridpact.ledger.certificates.ceilings import CEILINGS_SINCE
 from gridpact.ledger.certificates.devices import (
     LOAD,
     STORAGE,
@@ -109,8 +110,8 @@ def apply_issue_certificates(
     """Issue the certificates to the devices' owners or their buyers.
 
     Rejections: UNKNOWN_ZONE, ISSUER_FOREIGN, UNKNOWN_DEVICE, DAY_NOT_FINAL, OFFICIAL_CERTIFICATE,
-    ALREADY_CERTIFIED, BEYOND_METERED, BEYOND_CAPACITY; from rules 8, DAY_ENDED in a market with
-    grid limits.
+    ALREADY_CERTIFIED, BEYOND_METERED, BEYOND_CAPACITY; DAY_ENDED from rules 11, and in a market
+    with grid limits from rules 8.
     """
     draft = claimed.draft
     due = _pending_outputs(claimed.rules, draft, claimed.sender, body, payload)
@@ -165,7 +166,8 @@ def _pending_outputs(
         return Verdict.DAY_NOT_FINAL
     version = rules_version(rules, draft)
     # An ended day no longer has its limits, so the energy above them would look uncertified.
-    if has_export_limits(draft, version, market) and has_day_ended(draft, market, body.day):
+    has_limits = version >= CEILINGS_SINCE or has_export_limits(draft, version, market)
+    if has_limits and has_day_ended(draft, market, body.day):
         return Verdict.DAY_ENDED
     chosen = {name: devices[name] for name in requested or devices}
     due = list_uncertified(draft, rules.markets[market], body.day, chosen, version)
@@ -205,7 +207,7 @@ def list_uncertified(
             continue
         measured = state.get(measured_key(owner, day), MeasuredDay) or NOTHING_MEASURED
         given_wh = {item.register: item.given_wh for item in measured.registers}
-        allowed_wh = deduct_excess(state, version, market, owner, final.starts_s, given_wh)
+        allowed_wh = deduct_excess(state, version, market, owner, day, final.starts_s, given_wh)
         for readings in measured.registers:
             if readings.register == register_of(name, device):
                 output_wh = active_wh(device, allowed_wh[readings.register], opened)

@@ -15,9 +15,11 @@ from gridpact.core.model.certificates import (
     Zone,
     ZoneDay,
 )
+from gridpact.ledger.certificates.transactions import Ceilings
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot, of_zone
 
+CEILINGS = "certificate-ceilings"
 DEVICE_READINGS = "device-readings"
 PLANT_DAY = "plant-day"
 PREMIUM = "certificate-premium"
@@ -66,6 +68,11 @@ def plant_day_key(owner: str, market: str, day: str) -> str:
     return f"{PLANT_DAY}/{owner}/{market}/{day}"
 
 
+def ceilings_key(owner: str, market: str, day: str) -> str:
+    """Return the key of a producer's `Ceilings`."""
+    return f"{CEILINGS}/{owner}/{market}/{day}"
+
+
 def premium_key(owner: str) -> str:
     """Return the key of a member's premiums for certified energy."""
     return f"{PREMIUM}/{owner}"
@@ -110,6 +117,7 @@ LEAVES = (
     Leaf("certificates", Holding, Privacy.OWNED, of_slot),
     Leaf("own-certificates", OwnCertificates, Privacy.OWNED, of_slot),
     Leaf(PLANT_DAY, PlantDay, Privacy.OWNED, of_slot, of_a_slot=True),
+    Leaf(CEILINGS, Ceilings, Privacy.OWNED, of_slot),
     Leaf(PREMIUM, Premiums, Privacy.OWNED, of_kind),
     Leaf(SLOT_TRADES, SlotTrades, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("use", DailyUse, Privacy.OWNED, of_slot),

@@ -88,7 +88,7 @@ def _keep_day(
     for owner in filter(devices.__contains__, by_owner):
         given_wh = {register: given for register, (_, given) in by_owner[owner].items()}
         allowed_wh[owner] = deduct_excess(
-            draft, draft.rules_version, market, owner, starts, given_wh
+            draft, draft.rules_version, market, owner, day, starts, given_wh
         )
     certified_wh: list[dict[str, int]] = [{} for _ in starts]
     if draft.rules_version >= PRO_RATA_SINCE and is_real_market(draft, market.market):

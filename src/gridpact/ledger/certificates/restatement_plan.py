@@ -124,7 +124,7 @@ def plan_restatement(
         if device is not None and device.terms.meter == after.register:
             given_wh = {after.register: after.given_wh}
             allowed_wh = deduct_excess(
-                draft, version, rules.markets[market], owner, starts_s, given_wh
+                draft, version, rules.markets[market], owner, day, starts_s, given_wh
             )
             output_wh = certifiable_wh(device, allowed_wh[after.register], opened, lengths_s)
             is_estimated = any(share.energy.estimated and share.energy.export_wh for share in own)

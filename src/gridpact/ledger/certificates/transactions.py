@@ -75,6 +75,23 @@ class IssuePayload(Wire, frozen=True):
     """Metered energy to certify now, which every replica verifies."""
 
 
+class StateCeilings(Wire, frozen=True):
+    """Limits the part of a member's export that can earn certificates on a day."""
+
+    zone: Name
+    day: Name
+    submitted_ms: Natural
+
+
+class Ceilings(Wire, frozen=True):
+    """The most that a member's plants can have generated in consecutive slots of a day."""
+
+    owner: Name
+    first_start_s: Natural
+    energy_wh: Counts
+    """The ceiling of each slot. Other slots have none."""
+
+
 class Pick(Wire, frozen=True):
     """A selection of the sender's certificates from one production day."""
 

@@ -13,8 +13,9 @@ from gridpact.core.codec import Wire
 from gridpact.core.model import Party, Phase, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.carbon.factors import list_import_mg_per_kwh
-from gridpact.ledger.certificates.devices import devices_by_owner
-from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
+from gridpact.ledger.certificates.ceilings import needs_ceilings
+from gridpact.ledger.certificates.devices import devices_by_owner, devices_of
+from gridpact.ledger.certificates.transactions import Ceilings, IssueCertificates, IssuePayload
 from gridpact.ledger.certificates.zones import certified_market
 from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.derived_readings import MeterDay, compute_estimates_due_s, list_meter_days
@@ -202,6 +203,12 @@ def _is_measured_output(sent: Submission, body: IssueCertificates, payload: Issu
     )
 
 
+def _has_solar_battery(sent: Submission, _: Wire, ceilings: Ceilings) -> bool:
+    """Return whether the member needs ceilings. The ledger cannot compute the sun's height."""
+    devices = devices_of(sent.draft, ceilings.owner)
+    return needs_ceilings(sent.draft, ceilings.owner, devices.values())
+
+
 DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     # The timetable.
     Kind.PHASE: _is_timed_phase,
@@ -219,6 +226,7 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     Kind.MEMBER_CARBON: _is_due_carbon,
     Kind.SLOT_CARBON: _is_due_slot_carbon,
     Kind.ISSUE_CERTIFICATES: _is_measured_output,
+    Kind.CERTIFICATE_CEILINGS: _has_solar_battery,
     Kind.EXPIRE_CERTIFICATES: None,
     Kind.ADVANCE_CYCLE: None,
     Kind.MATCH_BOOKS: None,

@@ -8,6 +8,8 @@ from gridpact.core.model import Role, Verdict
 from gridpact.ledger.accounts.erasures import ErasureRequest
 from gridpact.ledger.archive.types import ARCHIVED_NAMESPACES
 from gridpact.ledger.carbon.fuels import FUELS_SINCE
+from gridpact.ledger.certificates.ceilings import CEILINGS_SINCE
+from gridpact.ledger.certificates.keys import CEILINGS
 from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.days.overrides import OVERRIDE, OVERRIDES_SINCE
 from gridpact.ledger.days.types import GRID_PRICES, GRID_PRICES_SINCE
@@ -57,6 +59,7 @@ _NAMESPACES_SINCE = {
     **dict.fromkeys((PRICE_REQUEST, VACATED_PRICES), SETTLED_PRICES_SINCE),
     **dict.fromkeys(("fuel", "intensities", "carbon-day", "corrected-carbon"), FUELS_SINCE),
     **dict.fromkeys(("own-prices", "own-price-day", "allocated-slots"), OWN_PRICES_SINCE),
+    CEILINGS: CEILINGS_SINCE,
 }
 """First rules version of the namespaces that are younger than the import."""
 

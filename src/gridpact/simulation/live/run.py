@@ -18,6 +18,7 @@ from gridpact.core.log import get_logger
 from gridpact.core.model import Phase, Profiles, Scenario, SlotState
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.certificates.ceilings import CEILINGS_SINCE
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.bargain_rules import BargainRules
 from gridpact.ledger.rules.fuel_history import FUEL_LEAF, Fuel, list_fuels
@@ -65,6 +66,9 @@ class LiveRun:
         self.trader = DayTrader(engine, scenario, profiles, wallet, clock)
         if self.trader.carbon is not None:
             self.trader.carbon.restore_intensities(engine.store)
+        if self.trader.certificates is not None:
+            rules = engine.store.genesis.app_version
+            self.trader.certificates.has_ceilings = rules >= CEILINGS_SINCE
         self.names = [member.participant_id for member in scenario.members]
         self.book = DayBook(scenario.market_id, self.names, profiles.slots)
         self.limits = LiveLimits()

@@ -24,6 +24,7 @@ from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
 from gridpact.ledger.certificates.devices import STORAGE
 from gridpact.ledger.certificates.keys import (
     REGISTER,
+    ceilings_key,
     device_key,
     final_slots_key,
     holding_key,
@@ -31,6 +32,7 @@ from gridpact.ledger.certificates.keys import (
     use_key,
 )
 from gridpact.ledger.certificates.transactions import (
+    Ceilings,
     DevicePayload,
     OpenZone,
     Pick,
@@ -39,6 +41,7 @@ from gridpact.ledger.certificates.transactions import (
     ReportDevice,
     RetireCertificates,
     RetirePayload,
+    StateCeilings,
     StatePremium,
 )
 from gridpact.ledger.goods.books import orders_key, trades_key
@@ -112,6 +115,8 @@ class CertificateRun:
         self.paid_nano: Counter[tuple[str, str]] = Counter()
         """Net payments on the certificate order book by (member, day of use); negative for
         sellers."""
+        self.has_ceilings = scenario.version > 1
+        """Whether the ledger's rules have them; a resumed live market may have earlier ones."""
         self._scenario, self._profiles, self._meters = scenario, profiles, meters
         self._metered_wh, self._outbox, self._policy = metered_wh, outbox, policy
         self._market = market_of(scenario)
@@ -258,6 +263,24 @@ class CertificateRun:
             if device.terms.submetered
         ]
 
+    def ceilings(self, first: int, end: int, day: str) -> list[TransactionRequest]:
+        """Sign the generation of each plant whose meter also counts the output of storage.
+
+        A real issuer assumes a clear sky. That would cut a simulated plant's own output, because
+        its capacity is only the highest output in the data.
+        """
+        profiles, body = self._profiles, StateCeilings(self._outbox.market, day, 0)
+        requests = []
+        meters = Counter(meter.row for meter in self._meters)
+        for device in self._devices if self.has_ceilings else ():
+            home = self._scenario.members[device.row].home
+            shares_meter = meters[device.row] == 1 and not device.terms.submetered
+            if shares_meter and home and (home.battery or home.vehicles):
+                plant_wh = profiles.plant_wh[device.row, profiles.history :][first:end].tolist()
+                ceilings = Ceilings(device.owner, profiles.slots[first].start_s, plant_wh)
+                requests.append(self._outbox.by(ISSUER, Kind.CERTIFICATE_CEILINGS, body, ceilings))
+        return requests
+
     async def of_day(self, slots: Sequence[Slot], day: str) -> None:
         """Issue, retire and trade certificates once all slots of a day are final."""
         plants = [
@@ -284,6 +307,7 @@ class CertificateRun:
         keys = [
             *records,
             *(measured_key(device.owner, day) for device in devices),
+            *(ceilings_key(device.owner, name, day) for device in devices),
             *(fuel_key(device.owner) for device in devices),
             *(slot_key(name, slot.start_s) for slot in slots),
             final_slots_key(day),

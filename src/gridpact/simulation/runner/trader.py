@@ -289,8 +289,9 @@ class DayTrader:
         if self.carbon_checks is not None:
             await self.carbon_checks.collect(billing_day(self.scenario, number))
         if self.certificates is not None:
+            ceilings = self.certificates.ceilings(first, end, billing_day(self.scenario, number))
             with self._allow_repeats(first):
-                await self.outbox.submit_checked(self.certificates.readings(first))
+                await self.outbox.submit_checked([*self.certificates.readings(first), *ceilings])
         await self.duties.advance(slots[-1], Phase.FINAL)
         if self.scenario.participation_permille and isinstance(self.outbox.engine, RemoteEngine):
             await report_participation(self.outbox.engine, self.outbox)

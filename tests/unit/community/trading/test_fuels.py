@@ -68,17 +68,20 @@ def test_a_factor_must_fit_its_technology(tmp_path):
             plan(folder, table("technology;CO2 g/kWh", cells))
 
 
-@pytest.mark.parametrize("before", [None, "0;pv-rooftop;3", "5;pv-rooftop;"])
-def test_a_battery_beside_a_certified_plant_is_asked_about_once(tmp_path, before):
+@pytest.mark.parametrize("before", [None, "0;hydro;3", "5;hydro;"])
+def test_a_battery_beside_a_certified_plant_is_asked_about_once_unless_it_is_solar(
+    tmp_path, before
+):
     def describe(cells):
         return table("technology;battery kW", "?").replace("5;?", cells)
 
     folder = init(tmp_path, "auction", "--certificates", "granular")
     if before:
         admit(folder, describe(before))
-    assert "fuel_unknown" not in {item.code for item in plan(folder, describe("5;gas;3")).findings}
+    for cells in ("5;gas;3",) if before == "5;hydro;" else ("5;gas;3", "5;pv-rooftop;3"):
+        assert "fuel_unknown" not in {item.code for item in plan(folder, describe(cells)).findings}
     # An empty cell keeps the battery that was stated before.
-    text = describe("5;pv-rooftop;" if before == "0;pv-rooftop;3" else "5;pv-rooftop;3")
+    text = describe("5;hydro;" if before == "0;hydro;3" else "5;hydro;3")
     plan(folder, text)
     apply_after_stop(folder, ImportMembers(tmp_path / "members.csv"), "fuel_unknown")
     admit(folder, text)

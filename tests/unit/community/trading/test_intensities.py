@@ -175,7 +175,7 @@ def test_a_month_with_sun_gas_and_a_battery_is_billed_and_audited(tmp_path):
     )
     options = ("--carbon", "300", "--certificates", "granular", "--start", day(29))
     folder = init(tmp_path, "auction", *options)
-    admit(folder, table, "--accept", "fuel_unknown")  # Ben's battery stores only solar energy.
+    admit(folder, table)
     hours = range(28 * 24, 30 * 24)
     grams = {hour: 50 + 7 * (hour % 31) for hour in hours if hour % 24 != 5}
     rows, expected_g = ["meter,start,import_wh,export_wh"], 0

@@ -148,6 +148,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.STANDING_ORDERS: {Role.MEMBER},
     Kind.MATCH_BOOKS: {Role.OPERATOR},
     Kind.ENLARGE_DEVICE: {Role.ISSUER},
+    Kind.CERTIFICATE_CEILINGS: {Role.ISSUER},
     Kind.CONTRACT: {Role.MEMBER},
     Kind.CONTRACT_END: {Role.MEMBER},
     Kind.LINE_FAULT: {Role.GRID_COMPANY},

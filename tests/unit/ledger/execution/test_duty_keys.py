@@ -17,7 +17,12 @@ from tests.unit.operations.test_duties import report
 
 from gridpact.community.office import LEDGER, MARKET, Office
 from gridpact.core.model import MemberCarbon, Phase, Quality, Role, Verdict
-from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
+from gridpact.ledger.certificates.transactions import (
+    Ceilings,
+    IssueCertificates,
+    IssuePayload,
+    StateCeilings,
+)
 from gridpact.ledger.days.derived_readings import list_meter_days
 from gridpact.ledger.governance.types import RoleChange
 from gridpact.ledger.rules.timetable import list_plans
@@ -78,6 +83,11 @@ def test_the_standby_alone_takes_days_from_a_file_and_from_estimates_to_the_end(
         body, payload = IssueCertificates(MARKET, str(day(2)), 0), IssuePayload(devices, 8_000)
         assert sign_as(folder, STANDBY, (Kind.ISSUE_CERTIFICATES, body, payload)) == NOT_DERIVED
     run("ledger", "audit", folder / LEDGER)
+
+
+def test_a_duty_key_states_no_ceilings_for_a_plant_without_a_battery(folder):
+    body, ceilings = StateCeilings(MARKET, str(day(1)), 0), Ceilings("m2", at(1), [0] * 24)
+    assert sign_as(folder, STANDBY, (Kind.CERTIFICATE_CEILINGS, body, ceilings)) == NOT_DERIVED
 
 
 def test_only_the_whole_file_is_accepted_with_its_own_values_and_version(folder):

@@ -194,9 +194,10 @@ def send(rules, kind, sender, witness=""):
 def classify(kind, sender):
     """Return the table's word for what a key can do with a kind."""
     if KINDS[kind].since >= 8:
-        is_allowed = [
-            send(KINDS[kind].since, kind, sender, name) not in DENIED for name in WITNESSES[sender]
-        ]
+        verdicts = [send(KINDS[kind].since, kind, sender, name) for name in WITNESSES[sender]]
+        if set(verdicts) == {Verdict.NOT_DERIVED}:
+            return "checked"
+        is_allowed = [verdict not in DENIED for verdict in verdicts]
         return {(0, 0): "no", (1, 0): "the witness", (0, 1): "not the witness", (1, 1): "yes"}[
             *is_allowed
         ]

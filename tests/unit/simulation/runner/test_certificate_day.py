@@ -3,6 +3,7 @@
 import csv
 import re
 from collections import Counter
+from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 
@@ -10,10 +11,15 @@ import pytest
 from tests.unit.apps.cli.small_run import call, write_scenario
 
 from gridpact.core.codec import decode
-from gridpact.core.model import BillLine, LineKind
+from gridpact.core.model import BillLine, CertificatePolicy, LineKind
+from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.model.certificates import MeasuredDay
 from gridpact.core.registry import MARKETS
+from gridpact.ledger.certificates.keys import measured_key
 from gridpact.node import LedgerStore
-from gridpact.simulation.runner import certificates
+from gridpact.operations.view import read_ledger
+from gridpact.simulation.runner import certificates, run_scenario
+from gridpact.simulation.scenario import builtin_scenario
 
 HOMES = [f"home-{number}" for number in range(4)]
 PREMIUMS = """
@@ -95,3 +101,18 @@ def test_run_reports_the_premiums_paid(tmp_path: Path) -> None:
     report = tmp_path / "run" / "report"
     assert "paid by members to take over" in report.with_suffix(".md").read_text()
     assert "premiums for certificates were paid" in report.with_suffix(".html").read_text()
+
+
+def test_a_battery_behind_the_plants_meter_earns_no_certificates(tmp_path: Path) -> None:
+    village = builtin_scenario("rural-day")
+    owners = [member for member in village.members if member.home and member.home.battery]
+    others = [member for member in village.members if member.home is None]
+    policy = CertificatePolicy(SCHEMES["granular"], submetered=False)
+    scenario = replace(village, members=(*others[:12], *owners[:2]), network=None, carbon=None)
+    run_scenario(replace(scenario, slot_length_s=3600, certificates=policy), tmp_path)
+    with read_ledger(tmp_path) as view:
+        measured = view.get(measured_key(owners[0].participant_id, "2016-06-09"), MeasuredDay)
+    (register,) = measured.registers
+    assert register.certified_wh[12] == register.given_wh[12] > 0
+    # At 18:00 the plant generates nothing any more, and the battery sells.
+    assert register.certified_wh[18] == 0 < register.given_wh[18]
