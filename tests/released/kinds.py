@@ -184,6 +184,7 @@ LEDGERS = {
     "oversight": World(WORLDS["confirm_readings"], has_bare_barrier=True),
     "cancelled-move": World(cancel_move, has_bare_barrier=True),
     "renamed-points": World(rename_points),
+    "stored-energy": World(WORLDS["storage_clearing"], has_bare_barrier=True),
     "fuels": World(WORLDS["fuel"]),
     "overrides": World(WORLDS["override_devices"], has_bare_barrier=True),
     "ceilings": World(WORLDS["certificate_ceilings"], has_bare_barrier=True),
