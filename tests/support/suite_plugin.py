@@ -1,4 +1,4 @@
-"""The pytest plug-in that runs one part of the suite, counts and times it, and explains failures."""
+"""The pytest plug-in that runs, counts and times one part of the suite, and explains failures."""
 
 import ctypes
 import os

@@ -114,7 +114,7 @@ def penalties(
         for start_s, default in records
         if default.joint == NETTED
     }
-    fines = []
+    fines: list[PairFine] = []
     for owner in sorted(defaults):
         to_share = _fines(rules, owner, defaults[owner], ended)
         lines.add_round_line(owner, LineKind.FINE, -sum(to_share.values()))

@@ -55,7 +55,10 @@ from gridpact.markets.microgrid.demand_steps import (
 from gridpact.markets.microgrid.network_fee import counts_fee_once, halve_fee, move_fee_to_buyer
 from gridpact.markets.microgrid.rules import BargainRules, bargain_rules
 
-CLEARING_KINDS = {Certificate: Kind.CLEARING, StorageCertificate: Kind.STORAGE_CLEARING}
+CLEARING_KINDS: dict[type[Certificate], Kind] = {
+    Certificate: Kind.CLEARING,
+    StorageCertificate: Kind.STORAGE_CLEARING,
+}
 """The transaction that proposes each type of certificate."""
 CERTIFICATE_TYPES: dict[int, type[Certificate]] = {
     kind: payload for payload, kind in CLEARING_KINDS.items()

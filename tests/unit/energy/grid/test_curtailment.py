@@ -1,7 +1,7 @@
 """Curtailment: the affected trades, the amounts, and the reported constraints.
 
-The network is `tests/grid_cases/csv_feeders`: station - trunk (100 A) - near - branch - far, and station
-- feeder-2 - other. At 1 pu, 100 A at 0.4 kV is 69.28 kW, or 17.3 kWh in 15 minutes.
+The network is `tests/grid_cases/csv_feeders`: station - trunk (100 A) - near - branch - far, and
+station - feeder-2 - other. At 1 pu, 100 A at 0.4 kV is 69.28 kW, or 17.3 kWh in 15 minutes.
 """
 
 from dataclasses import replace

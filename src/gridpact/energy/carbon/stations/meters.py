@@ -213,15 +213,15 @@ def _list_wrong_signs(region: Region, meters: Meters) -> Iterator[str]:
         power = np.nan_to_num(meters.stations_w[station.name])
         name, flip = shown(station.name), format_setting(station.name, "export")
         if station.is_plant:
-            drawing = (power > STANDBY_SHARE * (station.solar_w or peak_import_w)).sum()
-            if drawing > max(SPIKES_MAX, np.count_nonzero(power < 0.0)):
+            drawing = int((power > STANDBY_SHARE * (station.solar_w or peak_import_w)).sum())
+            if drawing > max(SPIKES_MAX, int((power < 0.0).sum())):
                 yield (
                     f"the plant {name} draws up to {power.max() / W_PER_KW:,.1f} kW; if its "
                     f"feed-in is positive, add {flip}, and if it does consume, give its annual_mwh"
                 )
         elif station.mean_w and not station.technology:
-            feeding = (-power > SUN_MAX * station.solar_w).sum()
-            if feeding > max(SPIKES_MAX, np.count_nonzero(power > 0.0)):
+            feeding = int((-power > SUN_MAX * station.solar_w).sum())
+            if feeding > max(SPIKES_MAX, int((power > 0.0).sum())):
                 yield (
                     f"{name} mostly feeds in, more than its pv_kw explains; if its consumption is "
                     f"negative, add {flip}, and otherwise give its technology"

@@ -27,7 +27,7 @@ class CarbonSummary:
         """Start without snapshots."""
         self._network = network
         self._hours = hours
-        self._sums: list[dict[str, FloatArray]] = []
+        self._sums: list[dict[str, FloatArray | IntArray]] = []
         self._starts: list[IntArray] = []
         self._last: TracedPart | None = None
         self._gaining = np.zeros(len(network.branch_ids), dtype=np.int64)
