@@ -66,8 +66,8 @@ test-pandapower: $(PANDAPOWER)/.made ## the tests that run pandapower, in an env
 test-others: .venv/.test cometbft ethereum ## all tests that `make test` leaves out
 	$(MAKE) --jobs 2 --keep-going --output-sync test-services test-rest test-pandapower
 # This also writes the tests' bytecode, which every worker would otherwise compile at the same time.
-test-list: .venv/.test cometbft ethereum
-	$(BIN)/python -m tests.support.suite collect
+test-list: .venv/.test $(PANDAPOWER)/.made cometbft ethereum
+	$(BIN)/python -m tests.support.suite collect $(PANDAPOWER)/bin/python
 test-all: test-list       ## every test, with a check that none was left out or skipped for a missing program
 	$(MAKE) test
 	$(MAKE) test-others

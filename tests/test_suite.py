@@ -106,9 +106,11 @@ def test_the_count_fails_unless_each_collected_test_has_passed_once(tmp_path, mo
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     Path("test_one.py").write_text("def test_a(): pass\ndef test_b(): pass\n")
-    suite.collect_tests()
+    Path("test_grid.py").write_text("def test_c(): pass\n")
+    monkeypatch.setattr(suite, "PANDAPOWER", ("test_grid.py",))
+    suite.collect_tests(sys.executable)
     for index, part in enumerate(suite.PARTS):
-        result = {"test_one.py": int(index < passed)}
+        result = {"test_one.py": int(index < passed), "test_grid.py": int(part == "pandapower")}
         suite.write_counts(result, suite.RESULTS / f"{part}.json")
     with nullcontext() if passed == 2 else pytest.raises(SystemExit):
         suite.check_counts()

@@ -7,8 +7,8 @@
 
 The first command runs before the parts, and the second after them:
 
-    python -m tests.support.suite collect  # count the tests that pytest collects
-    python -m tests.support.suite count    # every collected test has passed
+    python -m tests.support.suite collect PYTHON  # count the tests; PYTHON has pandapower
+    python -m tests.support.suite count           # every collected test has passed
 """
 
 import json
@@ -138,15 +138,20 @@ def write_counts(counts: Counter[str], path: Path) -> None:
     path.write_text(json.dumps(counts, indent=0, sort_keys=True), "utf-8")
 
 
-def collect_tests() -> None:
-    """Store the number of tests that pytest collects in each file."""
-    command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet"]
+def count_tests(python: str, *arguments: str) -> Counter[str]:
+    """Return the number of tests that pytest collects in each file."""
+    command = [python, "-m", "pytest", "--collect-only", "--quiet", *arguments]
     process = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     lines = process.stdout
     if process.returncode:
         sys.exit(lines.split("\n\n", 1)[-1])  # The errors follow the list of tests.
-    collected = Counter(line.partition("::")[0] for line in lines.splitlines() if "::" in line)
-    write_counts(collected, COLLECTED)
+    return Counter(line.partition("::")[0] for line in lines.splitlines() if "::" in line)
+
+
+def collect_tests(pandapower_python: str) -> None:
+    """Store the numbers of tests, for which each environment collects its own files."""
+    collected = count_tests(sys.executable, *(f"--ignore={file}" for file in PANDAPOWER))
+    write_counts(collected + count_tests(pandapower_python, *PANDAPOWER), COLLECTED)
 
 
 def check_counts() -> None:
@@ -161,4 +166,4 @@ def check_counts() -> None:
 
 
 if __name__ == "__main__":
-    {"collect": collect_tests, "count": check_counts}[sys.argv[1]]()
+    {"collect": collect_tests, "count": check_counts}[sys.argv[1]](*sys.argv[2:])
