@@ -6,7 +6,7 @@ never changes it. The first writer stores the copy.
 
 import os
 import sqlite3
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from datetime import date
 from itertools import count
 from threading import Lock
@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.accounts import agrees_with_journal
 from gridpact.community.database.allocations import settle_accounts
 from gridpact.community.database.filters import apply_filter, get_hidden
+from gridpact.community.database.idle_reader import IdleReader
 from gridpact.community.database.journal import select_locked_year
 from gridpact.community.database.json_files import archive_json_files, import_json_files
 from gridpact.community.database.migrations import (
@@ -72,6 +73,7 @@ class _MigratedCopy:
 
 
 _migrated = _MigratedCopy()
+_idle = IdleReader()
 
 
 @contextmanager
@@ -82,11 +84,23 @@ def read_database(folder: Path) -> Iterator[sqlite3.Connection]:
         InputError: the database is missing, outdated or of a newer format.
         StoreError: the disk failed, or the database is damaged.
     """
-    with _explain_errors(folder), closing(_open_for_reading(folder)) as db:
-        if hidden := get_hidden(folder):
-            apply_filter(db, hidden)
-        db.execute("PRAGMA query_only = ON")
+    hidden = get_hidden(folder)
+    version = None if hidden else read_version(folder)  # A filter changes its connection.
+    with _explain_errors(folder), ExitStack() as cleanup:
+        if db := _idle.take(version):
+            cleanup.callback(db.close)
+            db.execute("BEGIN")
+            _select_revision(db)  # The first query fixes the transaction's view.
+        else:
+            db = _open_for_reading(folder)
+            cleanup.callback(db.close)
+            if hidden:
+                apply_filter(db, hidden)
+            db.execute("PRAGMA query_only = ON")
         yield db
+        if version and db.in_transaction:  # A migrated copy has none, and must not be kept.
+            _idle.keep(version, db)
+            cleanup.pop_all()
 
 
 @contextmanager
