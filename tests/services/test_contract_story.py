@@ -32,6 +32,8 @@ def test_one_roof_supplies_three_buyers_in_a_browser(server: Server, browser: Br
     checker.goto((server.home / "check.html").as_uri())
     for invoice, (path, code) in zip(INVOICES, files, strict=True):
         reason, text = check_file(checker, path.read_bytes(), code)
-        assert (reason, invoice.number + invoice.total in text) == ("", True), text
+        assert reason == "", text
+        assert invoice.number in text
+        assert f"Total{invoice.total}" in text
     for path, code in files[:6]:
         assert check_file(checker, double_energy(path, code).read_bytes(), code)[0], path

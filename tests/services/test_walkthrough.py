@@ -289,9 +289,9 @@ def check_invoice(ada: KeyboardUser, check_code: str) -> None:
     ada.expand("Check it yourself")
     ada.press("Open the checker", "Check code")
     ada.page.locator("#drop.filled").wait_for()
-    ada.type({"2. The check code": check_code})
+    ada.type({"2. A neighbour's check code": check_code})
     ada.page.keyboard.press("Enter")
-    ada.see("The energy in this PDF's data matches")
+    ada.see("Confirmed by")
 
 
 def preview_readings(office: KeyboardUser, path: Path) -> None:
