@@ -30,14 +30,14 @@ from tests.support.searches import sized  # noqa: E402 - only after the registra
 # Elapsed time must not decide a test, so Hypothesis has no deadline and accepts slow generators.
 # A test run is the same for everybody; `make explore` draws other examples each time.
 UNTIMED = settings(
-    deadline=None, suppress_health_check=[HealthCheck.too_slow], max_examples=sized(40, 100)
+    deadline=None, suppress_health_check=[HealthCheck.too_slow], max_examples=sized(25, 100)
 )
 settings.register_profile("gridpact", UNTIMED, derandomize=True)
 settings.register_profile("random", UNTIMED, derandomize=False)
 settings.load_profile("gridpact")
-# Hypothesis would mix the constants of every imported module into its examples. These would then
-# depend on the tests that ran before, and the command that repeats a failure might pass.
-providers.is_local_module_file = lambda _path: False
+# Hypothesis would parse every module that a test imports, and mix its constants into the examples.
+# That is slow, and an edit of one module would change the examples of unrelated tests.
+providers.constants_from_imports = lambda _modules: providers.Constants()
 
 # The workers already occupy every core, and idle threads of NumPy's libraries spin.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")

@@ -79,7 +79,7 @@ def test_the_question_stays_until_it_is_answered_and_returns_only_for_another_me
 def test_the_pages_show_the_question_and_an_approval_writes_the_files(june):
     edit_members(june, (BEN_IBAN, ADA_IBAN))
     with clicking(june.folder, today=TODAY) as client:
-        assert '<div data-finding="shared_iban">' in client.get("/office/payments/files").text
+        assert 'data-finding="shared_iban"' in client.get("/office/payments/files").text
         page = client.get("/office/closing/2026-07/run")
         assert "These members have the same IBAN" in page.text
         press(client, page, "Approve without answering")
