@@ -7,6 +7,7 @@ from functools import lru_cache
 from math import ceil
 from typing import cast
 
+from gridpact.core.model import Phase
 from gridpact.core.model.certificates import (
     FREE,
     DailyUse,
@@ -80,7 +81,8 @@ def issue_certificates(context: Context) -> Iterator[Request]:
         }
         bounded = _sum_bounded_output_wh(view, market, of_zone)
         for plan in context.list_plans() if bounded else ():
-            yield from _plan_ceilings(context, zone, plan.day.day, plan.starts, bounded)
+            if plan.day.count(Phase.OPEN):  # A day that waits for its grid limits has no slots yet.
+                yield from _plan_ceilings(context, zone, plan.day.day, plan.starts, bounded)
         # Oldest first, because energy short of a whole certificate is carried to the next day.
         for day in reversed(list(_list_uncertified_days(view, market, zone, last_day, of_zone))):
             measured = {
