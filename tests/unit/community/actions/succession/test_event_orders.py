@@ -14,6 +14,7 @@ from tests.support.trading_community import day, day_file, found, run
 from tests.support.trading_invoices import JANUARY, trade
 
 from gridpact.community.actions.billing.issuance.close import close, end_days
+from gridpact.community.backups.origin import ORIGIN
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.ledger.kernel import Account
@@ -75,7 +76,9 @@ def after(invoiced, tmp_path_factory):
     def apply(steps):
         if not steps:
             return invoiced
-        folder = shutil.copytree(apply(steps[:-1]), tmp_path_factory.mktemp("step") / "c")
+        folder = tmp_path_factory.mktemp("step") / "c"
+        # With its record of origin, a copy would ask whether it has the latest state.
+        shutil.copytree(apply(steps[:-1]), folder, ignore=shutil.ignore_patterns(ORIGIN))
         STEPS[steps[-1]](folder)
         return folder
 
