@@ -11,7 +11,7 @@ from functools import partial
 
 import msgspec
 import pytest
-from hypothesis import assume, given
+from hypothesis import assume, example, given
 from hypothesis import strategies as st
 from tests.support.carbon_harness import IMPORT_MG_PER_KWH, part, sums, with_carbon
 from tests.support.ledger_harness import (
@@ -280,6 +280,7 @@ def test_balances_hold_under_arbitrary_transactions(
 
 
 @examples(10, 30)
+@example(Settlement.FIRM, [], [lambda b: b.batch("ann", [-900])], 0)
 @given(
     st.sampled_from(Settlement),
     st.lists(orders, min_size=2, max_size=8),
@@ -305,6 +306,8 @@ def test_carbon_can_be_allotted_after_arbitrary_transactions(
     assume(bench.entry(slot_carbon_key(MARKET, SLOT)) is None)
     for member in MEMBERS:
         send(bench, lambda b, member=member: last_reading(b, member, load_wh, Phase.FINAL))
+        # A generated reading of the metering operator would outrank that of the meter.
+        send(bench, lambda b, member=member: b.batch(member, [-load_wh], version=200))
     mine = part(load=(load_wh, load_wh * IMPORT_MG_PER_KWH))
     for member in MEMBERS:
         told = send(bench, lambda b, m=member: b.member_carbon(m, mine, submitted_ms=9))
