@@ -83,10 +83,11 @@ def _find_sources(starts_s: IntArray, spans_s: Sequence[tuple[int, int]]) -> Int
     days, seconds = np.divmod(starts_s - _to_seconds(months), SECONDS_PER_DAY)
     first_year, last_year = np.array(spans_s).astype("datetime64[s]").astype("datetime64[Y]").T
     candidates_s = []
-    for year in np.arange(first_year.min(), last_year.max() + 1):
+    one_year = np.timedelta64(1, "Y")
+    for year in np.arange(first_year.min(), last_year.max() + one_year, one_year):
         moved = year + (months - months.astype("datetime64[Y]"))
         # 29 February repeats the 28th in a year that lacks it.
-        last_day_s = _to_seconds(moved + 1) - SECONDS_PER_DAY
+        last_day_s = _to_seconds(moved + np.timedelta64(1, "M")) - SECONDS_PER_DAY
         day_s = np.minimum(_to_seconds(moved) + days * SECONDS_PER_DAY, last_day_s)
         candidates_s.append(day_s + seconds)
     sources_s = np.full_like(starts_s, -1)
