@@ -124,7 +124,7 @@ def test_a_rejected_estimate_holds_up_no_other(folder, monkeypatch):
 
 
 def test_rules_9_wait_for_the_deadline(tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.ledger.rules.timetable.EARLY_ESTIMATES_SINCE", 11)
+    monkeypatch.setattr("gridpact.ledger.rules.timetable.EARLY_ESTIMATES_SINCE", 99)
     folder = found_stepped_consortium(tmp_path, "auction", *OPTIONS)
     advance(folder, at(1, 1))
     advance(folder, at(1, 5), away_until_s=at(1, 4))

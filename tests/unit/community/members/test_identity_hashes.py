@@ -153,7 +153,7 @@ def test_the_first_day_of_a_vat_status_is_recorded_with_the_next_update(tmp_path
 
 def test_neither_an_upgrade_nor_a_lost_salt_hides_a_change(tmp_path, monkeypatch):
     with monkeypatch.context() as earlier_rules:
-        earlier_rules.setattr(identity_hashes, "IDENTITIES_SINCE", 11)
+        earlier_rules.setattr(identity_hashes, "IDENTITIES_SINCE", 99)
         folder = found(tmp_path)
     assert read_salts(folder) == {}
     join(Office.open(folder), write_table("Eva"))
