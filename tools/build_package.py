@@ -31,7 +31,7 @@ PART_OF_LIBC = re.compile(r"lib(c|dl|m|pthread|rt|util)\.so")
 LICENCE_FILE = re.compile(r"(?i)\.dist-info/licenses/|(^|/)(licen[cs]e|copying|notice)[^/]*$")
 
 type CondaRecord = dict[str, Any]
-"""What micromamba notes about an installed package."""
+"""The metadata that micromamba records for an installed package."""
 
 
 def run(*command: str | Path, cwd: Path = ROOT, **variables: str) -> str:

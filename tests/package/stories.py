@@ -402,10 +402,10 @@ def test_an_authority_that_is_added_to_the_system_is_trusted(
 
 def test_a_time_zone_that_only_the_system_has_is_known(installed: list[Path], boot: Boot) -> None:
     server = boot("server", installed)
-    found = "gridpact community init sonnfeld --name Sonnfeld --time-zone Test/Sonnfeld"
-    assert server.try_run(found, **SECRET).returncode == EXIT_BAD_INPUT
+    init_command = "gridpact community init sonnfeld --name Sonnfeld --time-zone Test/Sonnfeld"
+    assert server.try_run(init_command, **SECRET).returncode == EXIT_BAD_INPUT
     server.run("echo 'Zone Test/Sonnfeld 1:00 - SFT' | zic -")
-    server.run(found, **SECRET)
+    server.run(init_command, **SECRET)
 
 
 def read_trades(machine: Machine) -> dict[str, int]:
