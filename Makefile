@@ -13,7 +13,7 @@ GO_INSTALL := GOGC=400 go install -gcflags=all=-dwarf=false -ldflags=-w
 ANVIL := 1.7.1
 ETHEREUM := .venv/ethereum
 # `make constraints` keeps the version of vyper, because the pragma of the contract names it.
-ETHEREUM_PINS := src/gridpact/lab/studies/ethereum/requirements.txt
+ETHEREUM_PINS := src/gridpact/papers/wang24/ethereum/requirements.txt
 ASSUME := .venv/assume
 HOME_PROGRAMS := .venv/home
 PANDAPOWER := .venv/pandapower

@@ -31,6 +31,7 @@ LAYERS = (
     "markets",
     "community",
     "lab",
+    "papers",
     "apps",
 )
 """Package layers, lowest first. Each package imports only those before it."""

@@ -14,7 +14,8 @@ from typer.testing import CliRunner
 from gridpact.apps.cli import app
 from gridpact.core.codec import encode
 from gridpact.core.model import Verdict
-from gridpact.lab.studies.byzantine.alterations import (
+from gridpact.markets.microgrid.io.days import standin_window
+from gridpact.papers.aeps22.byzantine.alterations import (
     first_costs,
     gains,
     sale_prices,
@@ -22,7 +23,7 @@ from gridpact.lab.studies.byzantine.alterations import (
     with_moved_money,
     with_wasted_surplus,
 )
-from gridpact.lab.studies.byzantine.clearing import (
+from gridpact.papers.aeps22.byzantine.clearing import (
     ACCEPTED,
     DIFFERS,
     MISSING,
@@ -30,9 +31,9 @@ from gridpact.lab.studies.byzantine.clearing import (
     Result,
     market_of,
 )
-from gridpact.lab.studies.byzantine.ledger import Hour, Submission, clear_hour, grind_proof
-from gridpact.lab.studies.byzantine.messages import PROTOCOLS, decide_block
-from gridpact.lab.studies.byzantine.rounds import (
+from gridpact.papers.aeps22.byzantine.ledger import Hour, Submission, clear_hour, grind_proof
+from gridpact.papers.aeps22.byzantine.messages import PROTOCOLS, decide_block
+from gridpact.papers.aeps22.byzantine.rounds import (
     HARDENED,
     PAPER,
     PROFILES,
@@ -41,7 +42,6 @@ from gridpact.lab.studies.byzantine.rounds import (
     count_committed_results,
     simulate_round,
 )
-from gridpact.markets.microgrid.io.days import standin_window
 
 both_profiles = pytest.mark.parametrize("profile", PROFILES)
 

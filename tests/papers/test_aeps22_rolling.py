@@ -17,9 +17,12 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.core.model.microgrids import Column
-from gridpact.lab.studies.byzantine.alterations import with_chosen_plans
-from gridpact.lab.studies.byzantine.clearing import market_of
-from gridpact.lab.studies.microgrids.bargain import (
+from gridpact.markets.microgrid.exact import plan_of
+from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
+from gridpact.markets.microgrid.simulated.sites import PERFECT, STAND_IN, ForecastError
+from gridpact.papers.aeps22.byzantine.alterations import with_chosen_plans
+from gridpact.papers.aeps22.byzantine.clearing import market_of
+from gridpact.papers.aeps22.microgrids.bargain import (
     bargain_of,
     clear_window,
     misreport,
@@ -28,8 +31,8 @@ from gridpact.lab.studies.microgrids.bargain import (
     with_feed_in,
     without_green,
 )
-from gridpact.lab.studies.microgrids.claims import CALIBRATED_MICRO, compute_rolling_gains
-from gridpact.lab.studies.microgrids.payments import (
+from gridpact.papers.aeps22.microgrids.claims import CALIBRATED_MICRO, compute_rolling_gains
+from gridpact.papers.aeps22.microgrids.payments import (
     compute_compensation,
     day_surpluses_nano,
     day_transfers_nano,
@@ -39,17 +42,14 @@ from gridpact.lab.studies.microgrids.payments import (
     totals,
     widest_choice,
 )
-from gridpact.lab.studies.microgrids.penalties import summarise_days
-from gridpact.lab.studies.microgrids.rolling_day import (
+from gridpact.papers.aeps22.microgrids.penalties import summarise_days
+from gridpact.papers.aeps22.microgrids.rolling_day import (
     Clearing,
     Day,
     clear,
     rolling_day,
     unified_day,
 )
-from gridpact.markets.microgrid.exact import plan_of
-from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
-from gridpact.markets.microgrid.simulated.sites import PERFECT, STAND_IN, ForecastError
 
 CASE = Path(__file__).resolve().parents[2] / "src/gridpact/data/microgrids/aeps22.json"
 MG1, MG2, MG3, MG4 = range(4)
@@ -157,7 +157,7 @@ def test_a_leaders_choice_in_one_hour_raises_its_gain_over_the_day(
     proof = with_chosen_plans(market, market.solve(), "mg2").certificate
     first = Clearing(proof, 0, plan_of(proof, 4, PERIODS))
     monkeypatch.setattr(
-        "gridpact.lab.studies.microgrids.rolling_day.clear",
+        "gridpact.papers.aeps22.microgrids.rolling_day.clear",
         lambda terms, bids: first if terms == day().terms else clear(terms, bids),
     )
     chosen = rolling_day(day(), PERFECT, 0)

@@ -5,8 +5,10 @@ from pathlib import Path
 import pytest
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.lab.studies.community import study
-from gridpact.lab.studies.community.days import (
+from gridpact.node.engine.identity import MEMORY
+from gridpact.papers.cesdt23.claims import CESDT23
+from gridpact.papers.cesdt23.community import study
+from gridpact.papers.cesdt23.community.days import (
     CONSUMERS,
     GENERATORS,
     Day,
@@ -14,16 +16,14 @@ from gridpact.lab.studies.community.days import (
     per_home_kwh,
     simulate_day,
 )
-from gridpact.lab.studies.community.homes import PEAK_HOURS, neighbourhood, sydney
-from gridpact.lab.studies.community.price import (
+from gridpact.papers.cesdt23.community.homes import PEAK_HOURS, neighbourhood, sydney
+from gridpact.papers.cesdt23.community.price import (
     SUPPLY_WH,
     price_path,
     requests_by_minute,
     staggered_requests_by_minute,
 )
-from gridpact.lab.studies.papers.cesdt23 import CESDT23
-from gridpact.lab.studies.papers.claims import Verdict
-from gridpact.node.engine.identity import MEMORY
+from gridpact.papers.claims import Verdict
 from gridpact.simulation.reports.totals import accounts_of
 from gridpact.simulation.runner import run_scenario
 

@@ -13,8 +13,9 @@ from gridpact.consensus.engines import PAPER_ENGINES, REPLICA_ENGINES
 from gridpact.consensus.raft import Profile
 from gridpact.consensus.state_machine import Decide
 from gridpact.core.errors import InputError, InvariantError, SettingWarning
+from gridpact.lab.closed_loop import market_rounds
 from gridpact.lab.simulator.host import Violation
-from gridpact.lab.studies import busy_hosts, commits, market_rounds
+from gridpact.lab.simulator.timed import busy_hosts, commits
 from gridpact.simulation.reports.erasure import file_names, write_without
 
 pytestmark = pytest.mark.filterwarnings("ignore::gridpact.core.errors.SettingWarning")

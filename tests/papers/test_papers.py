@@ -12,13 +12,7 @@ from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.consensus.raft import Profile, Timing, raft
-from gridpact.lab.studies.chains import study as chains
-from gridpact.lab.studies.consensus import study as consensus
-from gridpact.lab.studies.consensus.elections import ELECTIONS, elect, sweep_point, winners
-from gridpact.lab.studies.consensus.market import NAMES
-from gridpact.lab.studies.contracts.season import simulate_season
-from gridpact.lab.studies.page import Claim, Study
-from gridpact.lab.studies.papers.claims import (
+from gridpact.papers.claims import (
     UNTESTED,
     Control,
     EvaluatedClaim,
@@ -33,19 +27,25 @@ from gridpact.lab.studies.papers.claims import (
     on_stand_in,
     unknown,
 )
-from gridpact.lab.studies.papers.study import PAPERS, STUDIES, study_of
+from gridpact.papers.overview import PAPERS, STUDIES, study_of
+from gridpact.papers.page import Claim, Study
+from gridpact.papers.sun23.chains import study as chains
+from gridpact.papers.xiong23.consensus import study as consensus
+from gridpact.papers.xiong23.consensus.elections import ELECTIONS, elect, sweep_point, winners
+from gridpact.papers.xiong23.consensus.market import NAMES
+from gridpact.papers.xiong23.contracts.season import simulate_season
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 MICROGRID_SEEDS = sized(2, 3)
 SMALL_SWEEPS = {
-    "auction.study.MARKUPS": (0.0, 1.0),
-    "byzantine.study.SIZES": (3, 4, 10, 100),
-    "community.study.GATES": 2,
-    "community.study.SHARES": (10, 30, 50, 70, 90),
-    "community.study.SIZES": (15, 120),
-    "consensus.study.sweep_point": partial(sweep_point, seeds=1),
-    "contracts.incentives.simulate_season": partial(simulate_season, rounds=10),
-    "delegates.study.BANS": (6,),
+    "wang24.auction.study.MARKUPS": (0.0, 1.0),
+    "aeps22.byzantine.study.SIZES": (3, 4, 10, 100),
+    "cesdt23.community.study.GATES": 2,
+    "cesdt23.community.study.SHARES": (10, 30, 50, 70, 90),
+    "cesdt23.community.study.SIZES": (15, 120),
+    "xiong23.consensus.study.sweep_point": partial(sweep_point, seeds=1),
+    "xiong23.contracts.incentives.simulate_season": partial(simulate_season, rounds=10),
+    "wang24.delegates.study.BANS": (6,),
 }
 """The smaller sweeps with which the studies run in CI."""
 
@@ -151,7 +151,7 @@ def studies() -> dict[str, Study]:
         patch.setattr(consensus, "WANTED", (1.0,))
         patch.setattr(chains, "COMMUNITIES", (1, 16))
         for target, value in sized(SMALL_SWEEPS, {}).items():
-            patch.setattr(f"gridpact.lab.studies.{target}", value)
+            patch.setattr(f"gridpact.papers.{target}", value)
         return {
             name: run(seeds=fewer[name]) if name in fewer else run()
             for name, run in STUDIES.items()
@@ -163,7 +163,7 @@ def report(studies, tmp_path, monkeypatch):
     """Return a function that passes a finished study through the command, with its options."""
 
     def run_command(name, *options):
-        module = f"gridpact.lab.studies.{name}.study"
+        module = STUDIES[name].__module__
         monkeypatch.setattr(f"{module}.run_study", lambda **_: studies[name])
         result = call("lab", "study", name, "--out", tmp_path, *options)
         assert result.code == 0, result.err

@@ -4,10 +4,13 @@ from dataclasses import asdict, replace
 
 import pytest
 
-from gridpact.lab.studies.byzantine.messages import PROTOCOLS
-from gridpact.lab.studies.chains import study as chains
-from gridpact.lab.studies.chains.collection import ANSWERED, TLS, UDP, Network, collect
-from gridpact.lab.studies.chains.study import (
+from gridpact.papers.aeps22.byzantine.messages import PROTOCOLS
+from gridpact.papers.claims import Finding, Verdict
+from gridpact.papers.page import Study
+from gridpact.papers.protocols.steady_state import measure
+from gridpact.papers.sun23.chains import study as chains
+from gridpact.papers.sun23.chains.collection import ANSWERED, TLS, UDP, Network, collect
+from gridpact.papers.sun23.chains.study import (
     BLOCK_BYTES,
     GROUP,
     ORDERS,
@@ -15,13 +18,10 @@ from gridpact.lab.studies.chains.study import (
     simulate_slot,
     study_of,
 )
-from gridpact.lab.studies.chains.study import (
+from gridpact.papers.sun23.chains.study import (
     PROTOCOLS as COMPARED,
 )
-from gridpact.lab.studies.page import Study
-from gridpact.lab.studies.papers.claims import Finding, Verdict
-from gridpact.lab.studies.papers.sun23 import CLAIMS
-from gridpact.lab.studies.protocols.steady_state import measure
+from gridpact.papers.sun23.claims import CLAIMS
 
 READINGS = 12
 _, pbft_messages = PROTOCOLS["PBFT"]

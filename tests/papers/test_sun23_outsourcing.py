@@ -37,7 +37,7 @@ from gridpact.energy.carbon.masking.checks import (
 from gridpact.energy.carbon.masking.masks import Mask, MaskedProblem, uniform
 from gridpact.energy.carbon.masking.problem import Problem
 from gridpact.energy.carbon.masking.provider import solve_clear
-from gridpact.lab.studies.tracing.attacks import (
+from gridpact.papers.sun23.tracing.attacks import (
     Attack,
     CheckResults,
     bits,
@@ -51,7 +51,7 @@ from gridpact.lab.studies.tracing.attacks import (
     without_offset,
     zeros,
 )
-from gridpact.lab.studies.tracing.study import four_nodes
+from gridpact.papers.sun23.tracing.study import four_nodes
 
 FLOWS = Path(__file__).parent / "flows"
 CASES = ("case33bw", "case118")

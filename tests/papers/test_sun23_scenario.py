@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.lab.studies.tracing.study import CASE
+from gridpact.papers.sun23.tracing.study import CASE
 
 ROOT = Path(__file__).resolve().parents[2]
 

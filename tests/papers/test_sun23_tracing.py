@@ -10,7 +10,7 @@ from tests.unit.energy.carbon.flows import make_flow
 
 from gridpact.core.model.carbon import SolvedFlow
 from gridpact.energy.carbon import Tracer, dense_shares, trace
-from gridpact.lab.studies.tracing.study import four_nodes
+from gridpact.papers.sun23.tracing.study import four_nodes
 
 HALF_DIGIT = 0.6e-6
 """The figures have six decimals."""

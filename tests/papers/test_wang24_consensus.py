@@ -21,8 +21,8 @@ from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.orders import search
 from gridpact.lab.simulator.orders.start_states import FIRST, beginnings_of
 from gridpact.lab.simulator.paper_protocols import PAPERS
-from gridpact.lab.studies.delegates.partition import PARTITION_US, halves_fork, run_partition
-from gridpact.lab.studies.replicas import SECOND_US
+from gridpact.lab.simulator.timed.replicas import SECOND_US
+from gridpact.papers.wang24.delegates.partition import PARTITION_US, halves_fork, run_partition
 
 PAPER: Any = PAPERS["score-dpos"]
 DIGEST = sha256(b"block").digest()

@@ -8,13 +8,17 @@ import pytest
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.lab.studies.delegates.reputation import (
+from gridpact.ledger.settlement import composite_score
+from gridpact.papers.claims import Verdict
+from gridpact.papers.page import Study
+from gridpact.papers.wang24.claims import CLAIMS
+from gridpact.papers.wang24.delegates.reputation import (
     DELEGATES,
     NODES,
     Rules,
     malicious_share,
 )
-from gridpact.lab.studies.delegates.study import (
+from gridpact.papers.wang24.delegates.study import (
     BANNED,
     LITERAL,
     NO_BAN,
@@ -29,10 +33,6 @@ from gridpact.lab.studies.delegates.study import (
     DelegateResults,
     simulate,
 )
-from gridpact.lab.studies.page import Study
-from gridpact.lab.studies.papers.claims import Verdict
-from gridpact.lab.studies.papers.wang24 import CLAIMS
-from gridpact.ledger.settlement import composite_score
 
 SEEDS = 7
 

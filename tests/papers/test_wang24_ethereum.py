@@ -16,10 +16,10 @@ from tests.unit.apps.cli.small_run import call as command
 import gridpact
 from gridpact.core.errors import InputError
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.lab.studies.auction.year import load_year
-from gridpact.lab.studies.ethereum import study
-from gridpact.lab.studies.ethereum.books import Trade, clear_on_evm, random_book
-from gridpact.lab.studies.ethereum.day import (
+from gridpact.papers.wang24.auction.year import load_year
+from gridpact.papers.wang24.ethereum import study
+from gridpact.papers.wang24.ethereum.books import Trade, clear_on_evm, random_book
+from gridpact.papers.wang24.ethereum.day import (
     FROM_S,
     MEMBERS,
     RULES,
@@ -28,7 +28,7 @@ from gridpact.lab.studies.ethereum.day import (
     careless_day,
     honest_day,
 )
-from gridpact.lab.studies.ethereum.evm_client import (
+from gridpact.papers.wang24.ethereum.evm_client import (
     DEPOSIT_NANO,
     Call,
     CallSequence,

@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.lab.studies.auction import study
-from gridpact.lab.studies.auction.year import BUYERS, FEED_IN, RETAIL, SELLERS, Days, clear_days
-from gridpact.lab.studies.auction.year import load_year as whole_year
+from gridpact.papers.wang24.auction import study
+from gridpact.papers.wang24.auction.year import BUYERS, FEED_IN, RETAIL, SELLERS, Days, clear_days
+from gridpact.papers.wang24.auction.year import load_year as whole_year
 
 EVERY = 30
 

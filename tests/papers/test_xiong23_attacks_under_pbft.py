@@ -14,14 +14,14 @@ from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.quorum import majority
 from gridpact.lab.simulator.host import Violation
-from gridpact.lab.studies.byzantine.attacks import (
+from gridpact.papers.aeps22.byzantine.attacks import (
     attack_pbft,
     favouring_leader,
     leave_view,
     repeating_voter,
     signers_of,
 )
-from gridpact.lab.studies.consensus.attacks import (
+from gridpact.papers.xiong23.consensus.attacks import (
     ANN,
     BOB,
     FORKED,
@@ -34,8 +34,8 @@ from gridpact.lab.studies.consensus.attacks import (
     silent_leader,
     two_sides,
 )
-from gridpact.lab.studies.consensus.rounds import NEAR_US, draw_rtts_us
-from gridpact.lab.studies.consensus.savings import LEADER
+from gridpact.papers.xiong23.consensus.rounds import NEAR_US, draw_rtts_us
+from gridpact.papers.xiong23.consensus.savings import LEADER
 
 LEADING = next(iter(TWO_SIDES.values()))
 

@@ -13,11 +13,16 @@ import pytest
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.core.model import LineKind
-from gridpact.lab.studies.consensus.market import DEFAULTERS, NAMES
-from gridpact.lab.studies.contracts import study
-from gridpact.lab.studies.contracts.incentives import OUR_RULES, WASHERS, joint_default, mean_score
-from gridpact.lab.studies.contracts.season import Season, agree, simulate_season
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES, BilateralRules
+from gridpact.papers.xiong23.consensus.market import DEFAULTERS, NAMES
+from gridpact.papers.xiong23.contracts import study
+from gridpact.papers.xiong23.contracts.incentives import (
+    OUR_RULES,
+    WASHERS,
+    joint_default,
+    mean_score,
+)
+from gridpact.papers.xiong23.contracts.season import Season, agree, simulate_season
 
 ROUNDS = 8
 

@@ -14,7 +14,8 @@ from gridpact.consensus.raft import Profile, Timing, raft, weighted_raft
 from gridpact.consensus.raft.protocol import WEIGHTED_RAFT, RaftProtocol
 from gridpact.consensus.state_machine import Propose
 from gridpact.lab.simulator import Violation
-from gridpact.lab.studies.consensus.attacks import (
+from gridpact.lab.simulator.timed.replicas import US_PER_MS, begin, record_decisions, world_of
+from gridpact.papers.xiong23.consensus.attacks import (
     PAPER,
     REQUESTS,
     TWO_SIDES,
@@ -25,7 +26,7 @@ from gridpact.lab.studies.consensus.attacks import (
     two_sides,
     vote_request,
 )
-from gridpact.lab.studies.consensus.elections import (
+from gridpact.papers.xiong23.consensus.elections import (
     HARDENED_RANK,
     PAPER_RANDOM,
     PAPER_RANK,
@@ -35,8 +36,8 @@ from gridpact.lab.studies.consensus.elections import (
     weighted_elections,
     winners,
 )
-from gridpact.lab.studies.consensus.market import NAMES
-from gridpact.lab.studies.consensus.rounds import (
+from gridpact.papers.xiong23.consensus.market import NAMES
+from gridpact.papers.xiong23.consensus.rounds import (
     EQUAL,
     NEAR_US,
     ROUNDS,
@@ -48,7 +49,7 @@ from gridpact.lab.studies.consensus.rounds import (
     plain_rounds,
     weighted_rounds,
 )
-from gridpact.lab.studies.consensus.savings import (
+from gridpact.papers.xiong23.consensus.savings import (
     EPOCH_FAULTS,
     EQUAL_US,
     FLEXIBLE,
@@ -63,8 +64,7 @@ from gridpact.lab.studies.consensus.savings import (
     scenarios,
     season_of,
 )
-from gridpact.lab.studies.consensus.savings import PAPER as BY_SCORE
-from gridpact.lab.studies.replicas import US_PER_MS, begin, record_decisions, world_of
+from gridpact.papers.xiong23.consensus.savings import PAPER as BY_SCORE
 
 POINT = 0.01
 """One hundredth of plain Raft's time."""

@@ -9,9 +9,9 @@ from pathlib import Path
 from tests.support.raft_script import run_script
 
 from gridpact.consensus.quorum import STEPS_MAX, always_meet
-from gridpact.lab.studies.consensus.market import simulate_season
-from gridpact.lab.studies.consensus.rounds import by_endowment
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
+from gridpact.papers.xiong23.consensus.market import simulate_season
+from gridpact.papers.xiong23.consensus.rounds import by_endowment
 
 SCRIPT = Path(__file__).parents[1] / "golden/consensus/weights_at_apply.txt"
 

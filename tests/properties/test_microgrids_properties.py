@@ -10,7 +10,7 @@ from tests.support.microgrid_strategies import duals, rough_plans, windows
 from tests.support.searches import sized
 
 from gridpact.core.model.microgrids import Column
-from gridpact.lab.studies.microgrids.windows import random_bids, solve_window
+from gridpact.lab.microgrid_windows import random_bids, solve_window
 from gridpact.markets.microgrid.exact import (
     GAP_PPB_DEFAULT,
     ClearingVerdict,

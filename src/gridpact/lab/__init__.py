@@ -1,1 +1,1 @@
-"""Tools for developers and researchers: simulator, fuzzers, faults, benchmarks and studies."""
+"""Tools for developers and researchers: simulator, closed loop, fuzzers, faults and benchmarks."""

@@ -29,7 +29,7 @@ from gridpact.consensus.dpos.hardened.replica import TURN_BLOCKS
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.state_machine import Overdue, Propose, Reason, Received, Suspect
 from gridpact.lab.simulator.world import World
-from gridpact.lab.studies.chains.accuracy import Standing, simulate_elections
+from gridpact.papers.sun23.chains.accuracy import Standing, simulate_elections
 
 BLOCKS = TURN_BLOCKS - 1
 SEEDS = [bytes([number]) * 32 for number in range(200)]

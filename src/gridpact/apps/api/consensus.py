@@ -13,9 +13,9 @@ from gridpact.consensus.engines import PAPER_ENGINES, REPLICA_ENGINES, VOTERS
 from gridpact.consensus.raft import Profile
 from gridpact.core.arguments import read_labels
 from gridpact.core.errors import InputError, Problem
-from gridpact.lab.studies.delegates.reputation import Rules, malicious_share
-from gridpact.lab.studies.first_block import measure_first_block
-from gridpact.lab.studies.replicas import US_PER_MS
+from gridpact.lab.simulator.timed.first_block import measure_first_block
+from gridpact.lab.simulator.timed.replicas import US_PER_MS
+from gridpact.papers.wang24.delegates.reputation import Rules, malicious_share
 
 _VALIDATORS = (VOTERS[0], VOTERS[-1])
 _ONE_WAY_MS = (0.001, 1000)

@@ -36,7 +36,7 @@ def run_with_profile(
             scenario, folder, progress, engine=engine, validators=validators, trade_log=trade_log
         )
     from gridpact.consensus.raft import Profile
-    from gridpact.lab.studies.market_rounds import replay_consensus
+    from gridpact.lab.closed_loop.market_rounds import replay_consensus
 
     members = len(scenario.members)
     voters = validators or max(min(members, VOTERS_DEFAULT), VOTERS.start)

@@ -13,7 +13,7 @@ import numpy as np
 
 from gridpact.core.errors import invariant
 from gridpact.lab.benches.timer import best_of
-from gridpact.lab.studies.microgrids.windows import random_bids
+from gridpact.lab.microgrid_windows import random_bids
 from gridpact.markets.microgrid.solver import (
     Programme,
     clear_microgrids,

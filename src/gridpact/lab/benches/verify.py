@@ -8,7 +8,7 @@ from time import perf_counter
 
 from gridpact.core.codec import encode
 from gridpact.core.errors import invariant
-from gridpact.lab.studies.microgrids.windows import (
+from gridpact.lab.microgrid_windows import (
     SolvedWindow,
     piqp_seconds,
     random_bids,

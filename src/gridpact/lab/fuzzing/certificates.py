@@ -14,7 +14,7 @@ import numpy as np
 
 from gridpact.core.model.microgrids import Certificate, Column
 from gridpact.lab.fuzzing.corruption import mutate_bytes
-from gridpact.lab.studies.microgrids.windows import (
+from gridpact.lab.microgrid_windows import (
     SolvedWindow,
     random_bids,
     solve_window,

@@ -9,10 +9,10 @@ from gridpact import simulate_consensus, simulate_delegates
 from gridpact.consensus.engines import REPLICA_ENGINES, protocol_of
 from gridpact.core.errors import InputError
 from gridpact.lab.simulator import ONE_PROFILE, Violation, world
-from gridpact.lab.studies import commits, first_block
-from gridpact.lab.studies.byzantine.messages import decide_block
-from gridpact.lab.studies.delegates import study
-from gridpact.lab.studies.delegates.reputation import malicious_share
+from gridpact.lab.simulator.timed import commits, first_block
+from gridpact.papers.aeps22.byzantine.messages import decide_block
+from gridpact.papers.wang24.delegates import study
+from gridpact.papers.wang24.delegates.reputation import malicious_share
 
 MEASURED = ["leader", "election_ms", "commit_ms", "everywhere_ms", "messages", "sent_kb"]
 PROFILES = [(engine, "hardened") for engine in REPLICA_ENGINES] + [

@@ -3,7 +3,7 @@
 import pytest
 
 from gridpact.lab.benches.verify import bench_verify
-from gridpact.lab.studies.microgrids.windows import random_bids
+from gridpact.lab.microgrid_windows import random_bids
 
 
 def test_figures_per_size() -> None:

@@ -5,7 +5,7 @@ import pytest
 from tests.unit.markets.microgrid.solver.windows import changed, standin
 
 from gridpact.core.model.microgrids import Column, GreenStep, MicrogridBid, MicrogridTerms
-from gridpact.lab.studies.microgrids.windows import random_bids
+from gridpact.lab.microgrid_windows import random_bids
 from gridpact.markets.microgrid.demand_steps import (
     fit_steps,
     loss_nano,

@@ -23,12 +23,12 @@ from gridpact.core.model import (
     SlotPrices,
 )
 from gridpact.core.model.assets import DailyWindow, FlexibleLoad, Planning
-from gridpact.lab.studies.community.homes import neighbourhood, sydney
 from gridpact.markets.requests.outcome import RequestOutcome
 from gridpact.markets.requests.settings import RequestConfig
 from gridpact.markets.requests.simulated import price_expectation
 from gridpact.markets.requests.simulated.request_times import RequestSchedule
 from gridpact.node.verification.audit import audit_ledger
+from gridpact.papers.cesdt23.community.homes import neighbourhood, sydney
 from gridpact.simulation.reports.markdown import write_markdown
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.reports.summary import run_json

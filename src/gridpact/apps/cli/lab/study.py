@@ -11,20 +11,20 @@ from gridpact.apps.cli.output import print_json, progress_bar
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from gridpact.lab.studies.page import Study
+    from gridpact.papers.page import Study
 
 STUDIES = {
-    "papers": "gridpact.lab.studies.papers.study",
-    "consensus": "gridpact.lab.studies.consensus.study",
-    "microgrids": "gridpact.lab.studies.microgrids.study",
-    "byzantine": "gridpact.lab.studies.byzantine.study",
-    "contracts": "gridpact.lab.studies.contracts.study",
-    "community": "gridpact.lab.studies.community.study",
-    "auction": "gridpact.lab.studies.auction.study",
-    "chains": "gridpact.lab.studies.chains.study",
-    "delegates": "gridpact.lab.studies.delegates.study",
-    "tracing": "gridpact.lab.studies.tracing.study",
-    "ethereum": "gridpact.lab.studies.ethereum.study",
+    "papers": "gridpact.papers.overview",
+    "consensus": "gridpact.papers.xiong23.consensus.study",
+    "microgrids": "gridpact.papers.aeps22.microgrids.study",
+    "byzantine": "gridpact.papers.aeps22.byzantine.study",
+    "contracts": "gridpact.papers.xiong23.contracts.study",
+    "community": "gridpact.papers.cesdt23.community.study",
+    "auction": "gridpact.papers.wang24.auction.study",
+    "chains": "gridpact.papers.sun23.chains.study",
+    "delegates": "gridpact.papers.wang24.delegates.study",
+    "tracing": "gridpact.papers.sun23.tracing.study",
+    "ethereum": "gridpact.papers.wang24.ethereum.study",
 }
 """Modules by name; each has a function `run_study`."""
 SEEDED_STUDIES = ("consensus", "microgrids", "community", "delegates")

@@ -74,7 +74,7 @@ def consensus(
 
     Example: `gridpact compare consensus --out out/consensus`
     """
-    from gridpact.lab.studies.protocols import comparison
+    from gridpact.papers.protocols import comparison
 
     if out is not None:
         require_output_folder(out, {comparison.NUMBERS})

@@ -1,1 +1,0 @@
-"""All claims of the five papers and the studies' verdicts on them: `gridpact lab study papers`."""

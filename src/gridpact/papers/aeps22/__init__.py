@@ -1,0 +1,1 @@
+"""[AEPS22]: Nash bargaining between microgrids, whose delegates commit it with SDBFT."""

@@ -1,0 +1,1 @@
+"""[CESDT23]: a community of households with PV plants and batteries that trades by requests."""

@@ -1,0 +1,387 @@
+"""Claims of [CESDT23]: homes that request energy from their neighbours."""
+
+from collections.abc import Callable, Sequence
+
+from gridpact.papers.cesdt23.community.days import (
+    ALL,
+    CONSUMERS,
+    GENERATORS,
+    Day,
+    cost_share,
+    per_home_kwh,
+)
+from gridpact.papers.cesdt23.community.figures import HALF, local_supply_share
+from gridpact.papers.cesdt23.community.homes import PEAK_HOURS
+from gridpact.papers.cesdt23.community.price import requests_by_minute, staggered_requests_by_minute
+from gridpact.papers.cesdt23.community.study import (
+    MINUTE_HOMES,
+    NOON,
+    NOON_BY_SIZE,
+    NOT_COMPARABLE,
+    OUR_INPUTS,
+    PAPER_ALL,
+    PAPER_CONSUMERS,
+    PAPER_GENERATORS,
+    describe_fitted,
+    describe_requests,
+    list_noon_imports_kwh,
+)
+from gridpact.papers.claims import (
+    Answer,
+    Control,
+    Finding,
+    Paper,
+    PaperClaim,
+    Studies,
+    Verdict,
+    by_construction,
+    compare_with_control,
+    from_claim,
+    from_numbers,
+    numbers,
+    on_own_design,
+    on_stand_in,
+    unknown,
+)
+from gridpact.papers.page import MINUS, percent
+
+WITH, WITHOUT = "with_market", "without_market"
+NO_MARKET = "there is no market"
+DAYTIME = range(9, 17)
+ABSTRACT = 0.6
+"""Fraction of their costs that customers save. Source: abstract."""
+EARNS_FROM = 70
+"""Percentage of generating households from which generators earn money. Source: 4.2."""
+
+
+def _days(studies: Studies, share: int, kind: str = WITH) -> Sequence[Day]:
+    days: Sequence[Day] = numbers(studies, "community", kind, share)
+    return days
+
+
+def _costs(share: int, group: str) -> Callable[[Studies], float]:
+    return lambda studies: cost_share(_days(studies, share), group)
+
+
+def _by_share(studies: Studies, energies: str, hours: range, kind: str = WITH) -> list[float]:
+    """Return a household's import in these hours, by percentage of generating households."""
+    return [
+        sum(per_home_kwh(days, energies)[hour] for hour in hours)
+        for days in numbers(studies, "community", kind).values()
+    ]
+
+
+def _by_size(studies: Studies) -> list[float]:
+    """Return a household's daily demand, by number of households."""
+    sizes = numbers(studies, "community", "sizes").values()
+    return [sum(per_home_kwh(days, "need_wh")) for days in sizes]
+
+
+def _ends(values: Sequence[float], digits: int) -> str:
+    """Format the first and the last value of a series as a range, `first to last`."""
+    return f"{values[0]:.{digits}f} to {values[-1]:.{digits}f}".replace("-", MINUS)
+
+
+def _falls(values: Sequence[float]) -> bool:
+    rounded = [round(value, 6) for value in values]  # floating-point noise is no trend
+    return rounded == sorted(rounded, reverse=True) and rounded[-1] < rounded[0]
+
+
+def _group(studies: Studies, group: str, kind: str = WITH) -> list[float]:
+    """Return a group's cost in percent of its grid-only cost, by share of generating homes."""
+    samples = numbers(studies, "community", kind).values()
+    return [100 * cost_share(days, group) for days in samples]
+
+
+def _falling_import(energies: str, hours: range) -> Answer:
+    """Return a claim check that households import less as more of them generate."""
+    return on_stand_in(
+        compare_with_control(
+            lambda studies: _by_share(studies, energies, hours),
+            _falls,
+            lambda kwh: f"{_ends(kwh, 2)} kWh per home from {hours[0]}:00 to {hours[-1] + 1}:00",
+            Control(NO_MARKET, lambda studies: _by_share(studies, energies, hours, WITHOUT)),
+            chosen="the range is from 10 to 90 % generating homes, with fitted loads",
+        )
+    )
+
+
+def _fitted_amount(
+    place: str, claim: str, theirs: float, ours: Callable[[Studies], float]
+) -> PaperClaim:
+    """Return a claim of an amount, which our result from fitted loads cannot test."""
+    return PaperClaim(
+        place,
+        claim,
+        percent(theirs),
+        lambda studies: Finding(describe_fitted(ours(studies)), NOT_COMPARABLE, Verdict.UNKNOWN),
+    )
+
+
+def _grid_kwh(studies: Studies, kind: str) -> list[float]:
+    """Return a household's hourly grid import where half of the households generate."""
+    return per_home_kwh(_days(studies, HALF, kind), "grid_wh")
+
+
+def _peak_kwh(studies: Studies, kind: str) -> float:
+    return sum(_grid_kwh(studies, kind)[hour] for hour in PEAK_HOURS)
+
+
+CLAIMS = (
+    PaperClaim(
+        "4.1, table 1",
+        "parameters of the simulation",
+        "not in our copy",
+        unknown("our copy gives only the plants' 5 kW and the batteries' 5 kWh", "30 homes"),
+    ),
+    PaperClaim(
+        "4.1, table 2",
+        "price of energy by hour",
+        "not in our copy",
+        unknown("our copy gives only the feed-in price of 10 cents", "13 to 53 cents, invented"),
+    ),
+    PaperClaim(
+        "4.1, figures 3 and 4",
+        "hourly loads of 15 homes and generation of 3",
+        "not in our copy",
+        unknown("our copy lacks both figures", "16 homes of that state and month, fitted in scale"),
+    ),
+    PaperClaim(
+        "4.1",
+        "random settlement intervals relieve the network",
+        "yes",
+        on_stand_in(
+            compare_with_control(
+                lambda _: requests_by_minute(MINUTE_HOMES),
+                lambda by_minute: max(by_minute) < MINUTE_HOMES / 2,
+                describe_requests,
+                Control(
+                    "every home requests hourly, at a time of its own",
+                    lambda _: staggered_requests_by_minute(MINUTE_HOMES),
+                ),
+                chosen="the claim holds if hourly requests would all come on the hour, and not if "
+                "they would be staggered; the intervals are ours, and we count simultaneous "
+                "requests instead of simulating a network",
+            ),
+            "untested, because our copy gives no distribution of the intervals",
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 5",
+        "neighbours supply part of the demand",
+        "yes",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: local_supply_share(_days(studies, HALF)),
+                lambda served: served > 0,
+                lambda served: (
+                    f"{percent(served)} of the daily demand, if half of the homes generate"
+                ),
+                Control(
+                    NO_MARKET, lambda studies: local_supply_share(_days(studies, HALF, WITHOUT))
+                ),
+                chosen="any trade passes the test, and the amount depends on fitted loads",
+            )
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 6",
+        "demand per home is independent of the number of homes",
+        "yes",
+        on_stand_in(
+            by_construction(
+                "as in the paper, all homes are sampled from the same profiles, which are fitted "
+                "here; the means differ by less than 10 %",
+                from_numbers(
+                    lambda studies: (
+                        f"{min(_by_size(studies)):.1f} to {max(_by_size(studies)):.1f} kWh "
+                        "a day, with 15 to 300 homes"
+                    ),
+                    lambda studies: max(_by_size(studies)) < 1.1 * min(_by_size(studies)),
+                ),
+            )
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 7",
+        "grid import per home at noon falls as the number of homes grows",
+        "yes",
+        on_stand_in(
+            from_claim(
+                "community",
+                NOON_BY_SIZE,
+                lambda studies: _falls(
+                    list_noon_imports_kwh(numbers(studies, "community", "sizes"))
+                ),
+            )
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 8",
+        "demand after 9:00 falls as more homes generate",
+        "yes",
+        _falling_import("need_wh", DAYTIME),
+    ),
+    PaperClaim(
+        "4.2, figure 9",
+        "grid import at noon falls as more homes generate",
+        "yes",
+        _falling_import("grid_wh", NOON),
+    ),
+    PaperClaim(
+        "4.2, figure 9",
+        "some energy is wasted if more than half of the homes generate",
+        "yes",
+        unknown("our copy lacks the loads of figure 4", "we fitted our loads to this statement"),
+    ),
+    *(
+        _fitted_amount(
+            "4.2, figure 10",
+            f"consumers' cost if {generating} % of homes generate",
+            theirs,
+            _costs(generating, CONSUMERS),
+        )
+        for generating, theirs in PAPER_CONSUMERS.items()
+    ),
+    _fitted_amount(
+        "4.2, figure 10",
+        "generators' cost if half of the homes generate",
+        PAPER_GENERATORS,
+        _costs(HALF, GENERATORS),
+    ),
+    _fitted_amount(
+        "4.2, figure 10", "cost of all homes if half of them generate", PAPER_ALL, _costs(HALF, ALL)
+    ),
+    PaperClaim(
+        "4.2, figure 10",
+        f"generators earn money if {EARNS_FROM} % of homes generate",
+        "yes",
+        on_own_design(
+            f"{OUR_INPUTS}; our generators earn money at every share of generating homes",
+            from_numbers(
+                lambda studies: f"their cost is {percent(_costs(EARNS_FROM, GENERATORS)(studies))}",
+                lambda studies: _costs(EARNS_FROM, GENERATORS)(studies) < 0,
+            ),
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 10",
+        "consumers' cost falls as more homes generate",
+        "yes",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: _group(studies, CONSUMERS),
+                _falls,
+                lambda paid: f"{_ends(paid, 0)} %",
+                Control(NO_MARKET, lambda studies: _group(studies, CONSUMERS, WITHOUT)),
+                chosen=f"the range is from 10 to 90 % generating homes; {OUR_INPUTS}",
+            )
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 10",
+        "generators' cost falls as more homes generate",
+        "yes",
+        on_stand_in(
+            from_numbers(
+                lambda studies: f"{_ends(_group(studies, GENERATORS), 0)} %",
+                lambda studies: _falls(_group(studies, GENERATORS)),
+                OUR_INPUTS,
+                "with our fitted loads, generators earn money, and each sells less as their number "
+                "grows",
+            )
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 10",
+        "if 30 % of homes generate, consumers pay less than generators do without the market",
+        "yes",
+        on_own_design(
+            f"{OUR_INPUTS}; our generators earn money even without a market",
+            from_numbers(
+                lambda studies: (
+                    f"{percent(_costs(30, CONSUMERS)(studies))}; "
+                    f"{percent(cost_share(_days(studies, 30, WITHOUT), GENERATORS))}"
+                ),
+                lambda studies: (
+                    _costs(30, CONSUMERS)(studies)
+                    < cost_share(_days(studies, 30, WITHOUT), GENERATORS)
+                ),
+            ),
+        ),
+    ),
+    _fitted_amount(
+        "Abstract", "customers' saving", ABSTRACT, lambda studies: 1 - _costs(HALF, ALL)(studies)
+    ),
+    PaperClaim(
+        "Abstract and 5",
+        "the market shifts grid import out of the peak hours",
+        "yes",
+        on_stand_in(
+            from_numbers(
+                lambda studies: (
+                    f"{_peak_kwh(studies, WITH):.2f} instead of {_peak_kwh(studies, WITHOUT):.2f} "
+                    "kWh per home in the tariff's peak hours; "
+                    f"{max(_grid_kwh(studies, WITH)):.2f} instead of "
+                    f"{max(_grid_kwh(studies, WITHOUT)):.2f} kWh in the hour of the highest import"
+                ),
+                lambda studies: _peak_kwh(studies, WITH) < _peak_kwh(studies, WITHOUT),
+                "the test reads the peak as our tariff's peak hours, not as the highest import; "
+                f"section 4.2 names noon; {OUR_INPUTS}",
+            )
+        ),
+    ),
+)
+
+CESDT23 = Paper(
+    key="CESDT23",
+    title="Homes that request energy",
+    lead="B. Wang, J. Xu, J. Ke, C. L. P. Chen, J. Wang, N. Wang, X. Li, F. Zhang, L. Li: CE-SDT: "
+    "A new blockchain-based distributed community energy trading mechanism. Frontiers in Energy "
+    "Research 10, 2023.\n\n"
+    "Homes request energy, neighbours with a plant and a battery offer it, and the cheapest offers "
+    "are accepted first. Costs are in percent of what the same loads cost from the grid.",
+    claims=CLAIMS,
+    data={
+        "loads": (
+            "mean November days of 16 homes in New South Wales, with a scale fitted to section "
+            "4.2, so that plants on half of the homes cover the total consumption"
+        ),
+        "plants": "5 kW, computed for Sydney under a clear sky; batteries of 5 kWh",
+        "prices": (
+            "feed-in 0.10 AUD/kWh; invented time-of-use prices of 0.131, 0.213 and 0.525 AUD/kWh"
+        ),
+        "homes": "two samples of 30 homes; at least 120 homes in total for each community size",
+    },
+    readings={
+        "The selling and buying prices, (5) and (6), each weight an energy and the mean price. Our "
+        "copy has lost their layout, and gives no weights.": (
+            "the study uses one price, the mean of recently accepted offers, and so drops the term "
+            "for energy; the option scarcity_percent adds such a term in a form of ours"
+        ),
+        "Section 3.3.2 sorts sellers from low to high, and our copy of (12) from high to low.": (
+            "we accept the cheapest offers first"
+        ),
+        "The abstract does not say which customers save 60 %. In section 4.2, all homes together "
+        "save 56.9 % if half of them generate.": "we take it for that case",
+        'Section 4.2 gives costs relative to an "original cost", which our copy does not define.': (
+            "we take the cost of the same loads from the grid alone"
+        ),
+        'Section 4.2 says that consumers pay 68.3 % if "over 30%" of the homes generate.': (
+            "we take it for 30 %"
+        ),
+        "Section 4.1 names a feed-in price, and section 4.2 says that some surplus is wasted.": (
+            "all unsold energy earns the feed-in price, except in one run that curtails it"
+        ),
+    },
+    shown=(
+        ("Figure 5", "community", "usage"),
+        ("Figure 6", "community", "need-by-size"),
+        ("Figure 7", "community", "grid-by-size"),
+        ("Figure 8", "community", "need"),
+        ("Figure 9", "community", "grid"),
+        ("Figure 10, consumers", "community", "consumers"),
+        ("Figure 10, generators", "community", "generators"),
+        ("Section 4.1", "community", "requests"),
+    ),
+)

@@ -1,0 +1,202 @@
+"""Claims of [WANG24]: a two-stage auction, and delegates elected by score."""
+
+import numpy as np
+
+from gridpact.papers.claims import (
+    Control,
+    Paper,
+    PaperClaim,
+    Studies,
+    by_construction,
+    compare_with_control,
+    from_claim,
+    from_numbers,
+    not_simulated,
+    numbers,
+    on_own_design,
+    on_stand_in,
+    unknown,
+)
+from gridpact.papers.page import percent
+from gridpact.papers.wang24.auction.study import BUYER_GAIN, FITTED, SELLER_GAIN
+from gridpact.papers.wang24.delegates.study import PLAIN, SEATED, SEATED_BY_LOT, SOON, SOON_BY_LOT
+
+ONE_READING = "untested, because only our reading of section 4.2 contradicts it"
+
+
+def _median(studies: Studies, variant: str) -> list[float]:
+    """Return the median fraction of malicious delegates in each round."""
+    return [
+        float(fraction) for fraction in numbers(studies, "delegates", "shares", variant, "median")
+    ]
+
+
+def _gain(claim: str, theirs: float) -> PaperClaim:
+    """Return the claim of a published gain, which our fitted data cannot test."""
+    check = from_claim("auction", claim)
+    return PaperClaim("4.1", claim, percent(theirs), on_own_design(FITTED, check))
+
+
+CLAIMS = (
+    PaperClaim(
+        "4.1",
+        "hourly loads of three buyers and generation of four sellers",
+        "from the data sets ElectricityLoadDiagrams and NREL",
+        unknown("our copy names neither the day nor the series", "each hour of a year, SimBench"),
+    ),
+    _gain("sellers' gain over the feed-in tariff", SELLER_GAIN),
+    _gain("buyers' saving against the retail tariff", BUYER_GAIN),
+    PaperClaim(
+        "4.1",
+        "the market runs as a contract on a private Ethereum chain",
+        "yes; neither gas nor time is given",
+        not_simulated("`gridpact lab study ethereum` simulates it in a separate environment"),
+    ),
+    PaperClaim(
+        "3.2.2",
+        "two stages take less work than a continuous auction",
+        "yes",
+        unknown("the paper measures neither"),
+    ),
+    PaperClaim(
+        "3.3.2",
+        "approvals of half of the delegates are enough for a block",
+        "yes, not counting the proposer",
+        by_construction(
+            "N/2 of the other delegates and the proposer are always a strict majority",
+            on_stand_in(
+                from_claim(
+                    "delegates",
+                    "approvals of half of the delegates are enough for a block",
+                    lambda studies: not numbers(studies, "delegates", "halves_fork", "paper"),
+                ),
+                "untested, because our profile omits the paper's exchange of hashes",
+            ),
+        ),
+    ),
+    PaperClaim(
+        "3.3.2",
+        "delegates agree on the paths that traded energy takes",
+        "yes",
+        unknown(
+            "the paper gives no routing algorithm, and leaves it to further research",
+            "cheapest paths with spare capacity, as in `gridpact market route`",
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 3",
+        "with elections by score, malicious delegates stay below half for 24 rounds",
+        "never above 50 %",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: numbers(studies, "delegates", "highest", SOON),
+                lambda highest: highest <= 0.5,
+                lambda highest: f"at most {percent(highest)} in any sample",
+                Control(
+                    "delegates drawn by lot, with the same bans",
+                    lambda studies: numbers(studies, "delegates", "highest", SOON_BY_LOT),
+                ),
+                chosen="we assume an election in every round, and that a malicious delegate is "
+                "always banned and is honest after its ban; with our reading of the queue in "
+                "3.3.2, the share exceeds half",
+            ),
+            ONE_READING,
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 3",
+        "malicious delegates stay below half even if nodes stay malicious permanently",
+        "never above 50 %; our copy does not say which nodes can turn, or for how long",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: max(_median(studies, SEATED)),
+                lambda peak: peak <= 0.5,
+                lambda peak: f"the median peaks at {percent(peak)} if only seated delegates turn",
+                Control(
+                    "delegates drawn by lot, with the same bans",
+                    lambda studies: max(_median(studies, SEATED_BY_LOT)),
+                ),
+                chosen="our reading decides the result: if all 150 nodes can turn, only 12 stay "
+                "honest, and no election could keep the share below half",
+            ),
+            ONE_READING,
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 3",
+        "with plain DPoS, the share of malicious delegates keeps growing",
+        "yes",
+        on_own_design(
+            "our plain DPoS never replaces a delegate, so the share must grow; our copy does not "
+            "describe the paper's",
+            from_numbers(
+                lambda studies: (
+                    f"{100 * _median(studies, PLAIN)[0]:.0f} to "
+                    f"{100 * _median(studies, PLAIN)[-1]:.0f} %"
+                ),
+                lambda studies: (
+                    bool((np.diff(_median(studies, PLAIN)) >= 0).all())
+                    and _median(studies, PLAIN)[-1] > 0.5
+                ),
+            ),
+        ),
+    ),
+    PaperClaim(
+        "4.2, figure 3",
+        "plain DPoS starts with many more malicious delegates",
+        "yes",
+        on_stand_in(
+            from_numbers(
+                lambda studies: (
+                    f"{100 * _median(studies, PLAIN)[0]:.0f} %, and "
+                    f"{100 * _median(studies, SOON)[0]:.0f} % with elections by score"
+                ),
+                lambda studies: _median(studies, PLAIN)[0] > 1.5 * _median(studies, SOON)[0],
+                otherwise="our nodes start without a delivery record from which to compute a "
+                "score, and our copy does not give the paper's initial state",
+            )
+        ),
+    ),
+)
+
+WANG24 = Paper(
+    key="WANG24",
+    title="A two-stage auction, and delegates elected by score",
+    lead="H. Wang, H. Qian, H. Qi, W. Zhang: An Exploration of the Optimization of Distributed "
+    "Power Transaction Models Based on Blockchain. Frontiers in Artificial Intelligence and "
+    "Applications, IOS Press, 2024.\n\nUsers trade with each other at the midpoint of their "
+    "quotes. Members that fulfil their contracts earn a higher score, which elects the delegates "
+    "that commit blocks.",
+    claims=CLAIMS,
+    data={
+        "prices": "feed-in 0.45 and retail 0.67 yuan/kWh, section 4.1",
+        "loads and generation": (
+            "SimBench profiles of 2016, scaled to a generation-to-load ratio of 0.68, which "
+            "is fitted to the paper's two gains"
+        ),
+        "delegates": "150 nodes, 50 delegates, 10 % turn malicious per round; 100 samples",
+    },
+    readings={
+        "The second stage refers to the mean price, but the traders' new quotes are not given.": (
+            "each order has a quote and a private limit; the second stage trades within the limits"
+        ),
+        "Delegates compare hashes of their results before they vote on a block.": (
+            "the profile `paper` counts the votes as the text does, but omits that comparison"
+        ),
+        "Our copy leaves open which nodes can turn and for how long, which decides the result.": (
+            "we simulate three readings: all nodes until a ban of six elections ends, all nodes "
+            "permanently, and only seated delegates permanently"
+        ),
+        "The weights of the score have no values, and equation (2) can be negative.": (
+            "both weights are one half, and the reputation stops at 0"
+        ),
+        "A routing algorithm is named but not specified.": (
+            "we use the cheapest paths with spare capacity"
+        ),
+    },
+    shown=(
+        ("Section 4.1", "auction", "days"),
+        ("Figure 3", "delegates", "shares"),
+        ("Figure 3, in another reading", "delegates", "seated"),
+    ),
+)

@@ -1,0 +1,1 @@
+"""[XIONG23]: bilateral trading with credit scores, which weight the votes in Raft."""

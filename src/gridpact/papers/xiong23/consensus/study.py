@@ -1,0 +1,161 @@
+"""Study of weighted Raft: the claims of [XIONG23] against our results, and its failure modes.
+
+One seeded run gives a page, its plots and the numbers behind them.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+
+from gridpact.consensus.raft import Profile
+from gridpact.papers.page import Progress, Study, Table, percent
+from gridpact.papers.xiong23.consensus.attacks import AttackOutcome, attack_raft
+from gridpact.papers.xiong23.consensus.claims import (
+    credit_curves,
+    election_claims,
+    failure_claims,
+    saving_claims,
+    score_claims,
+    timeout_claims,
+)
+from gridpact.papers.xiong23.consensus.elections import (
+    SWEEP_MEMBERS,
+    SWEEP_MS,
+    WAN_MS,
+    plain_elections,
+    sweep_point,
+    weighted_elections,
+    winners,
+)
+from gridpact.papers.xiong23.consensus.figures import (
+    certificate_parts,
+    correlation_plot,
+    crash_plot,
+    credit_plots,
+    saving_plot,
+    scenario_plots,
+    timeout_plot,
+    total_scores,
+    winners_plot,
+)
+from gridpact.papers.xiong23.consensus.rounds import NEAR_US, ROUNDS, draw_rtts_us
+from gridpact.papers.xiong23.consensus.savings import (
+    BOUNDS_US,
+    LEADER,
+    SEEDS,
+    Scenario,
+    correlation_point,
+    crash,
+    crash_savings,
+    savings,
+    scenarios,
+    season_of,
+)
+
+WANTED = (-1.0, -0.75, -0.5, -0.25, 0.0, 0.25, 0.5, 0.75, 1.0)
+SEED = 0
+"""Seed of the results that are shown for a single sample."""
+
+
+LEAD = (
+    "Claims of Xiong et al. (2023) about Raft with scores as voting weights, simulated from our "
+    "reading of its formulas with 30 participants. Our copy of the paper lacks its tables and "
+    "figures, and gives no delays or volumes, so only trends can be compared. We fitted the "
+    "volumes to the paper's election winners, and the narrow range of delays to its saving."
+)
+
+
+def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study:
+    """Run all simulations and compare them with the paper."""
+    steps = len(BOUNDS_US) + len(WANTED) + len(SWEEP_MS) + 3
+    done = iter(range(1, steps + 1))
+    saved = {}
+    for name, bounds_us in BOUNDS_US.items():
+        saved[name] = savings(bounds_us, seeds)
+        progress(next(done), steps)
+    points = []
+    for wanted in WANTED:
+        points.append(correlation_point(wanted, seeds))
+        progress(next(done), steps)
+    sweep = []
+    for ms in SWEEP_MS:
+        sweep.append(sweep_point((0.75 * ms, 1.25 * ms)))
+        progress(next(done), steps)
+    wan = [sweep_point(WAN_MS, members) for members in (5, 7, SWEEP_MEMBERS)]
+    progress(next(done), steps)
+    crashed = crash_savings(seeds)
+    progress(next(done), steps)
+    won = winners(weighted_elections(season_of(SEED)))
+    plain = winners(plain_elections(SEED))
+    complying, defaulting = credit_curves(ROUNDS)
+    three, one_crash = scenarios(SEED), crash(SEED)
+    claims = score_claims() + election_claims(won, plain) + saving_claims(saved)
+    claims += failure_claims(points[-1], crashed) + timeout_claims(sweep[0], wan[-1])
+    attacks = attack_raft(draw_rtts_us(SEED, NEAR_US)[LEADER], LEADER)
+    progress(next(done), steps)
+    numbers: dict[str, object] = {
+        "seeds": seeds,
+        "winners_weighted": won,
+        "winners_plain": plain,
+        "winners_plain_hardened": winners(plain_elections(SEED, profile=Profile.HARDENED)),
+        "scenarios": {scenario.leader: scenario.table() for scenario in three},
+        "savings": saved,
+        "correlation": points,
+        "crash": crashed,
+        "timeouts": [*sweep, *wan],
+        "credit": {"complying": complying, "defaulting": defaulting},
+        "certificates": certificate_parts(season_of(SEED)),
+        "scores": total_scores(season_of(SEED)),
+    }
+    return Study(
+        "consensus",
+        "Raft with weighted votes",
+        f"{LEAD} Averages are over {seeds} seeds, with standard error.",
+        [
+            _time_table(three),
+            winners_plot(won, plain),
+            *scenario_plots(three),
+            saving_plot(saved),
+            correlation_plot(points),
+            crash_plot(one_crash),
+            timeout_plot(sweep),
+            *credit_plots(complying, defaulting, season_of(SEED)),
+            _attack_table(attacks),
+        ],
+        {
+            "lies": [{"lie": attack} | asdict(answer) for attack, answer in attacks.items()],
+            "numbers": numbers,
+        },
+        claims,
+    )
+
+
+def _time_table(results: Sequence[Scenario]) -> Table:
+    """Tabulate total commit times of plain and weighted Raft, as in the paper's tables 5 to 7."""
+    return Table(
+        "Total time for three leaders, one sample of round trips from U(10, 50) ms",
+        ("leader", "rounds", "plain", "weighted", "saved"),
+        [
+            (
+                str(int(scenario.leader[1:])),
+                str(rounds),
+                f"{plain_s:.2f} s",
+                f"{ours_s:.2f} s",
+                percent(saving),
+            )
+            for scenario in results
+            for rounds, plain_s, ours_s, saving in scenario.table()
+        ],
+    )
+
+
+def _attack_table(attacks: Mapping[str, AttackOutcome]) -> Table:
+    return Table(
+        "One Byzantine member",
+        ("attack", "outcome", "harm"),
+        [
+            (attack, result.outcome, "yes" if result.harm else "no")
+            for attack, result in attacks.items()
+        ],
+        "Raft trusts its members, and the paper excludes malicious ones (section 6). These attacks "
+        "are outside its assumptions, and were run with real replicas:",
+    )
