@@ -10,7 +10,7 @@ import csv
 import sys
 from collections import Counter
 from datetime import UTC, date, timedelta
-from itertools import combinations
+from itertools import combinations, product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -109,6 +109,8 @@ DELIVERIES = {
 """The days in a file, the number of true ones before the fault, and the days that are stored."""
 PARTS = [(0, 6), (6, 24), (0, 12), (12, 24), (0, 18), (18, 24)]
 """The first and the end hour of the parts of a day that a file may have."""
+GROUP_SIZES, GROUP_FACTORS = (6, 11, 16), (2, 3, 4)
+"""Numbers of households that form a community, and the factors that all their meters get."""
 
 
 def _add_up(wh: IntArray) -> IntArray:
@@ -256,6 +258,55 @@ def print_swaps(community: Community) -> None:
         print(f"Asked: {sum(true)} of {len(true)} true months, {np.mean(swapped):.0%} of swaps")
 
 
+def count_common_factors(members: list[Member], new: DayTotals, stored: DayTotals) -> int:
+    """Return the number of questions about a factor that most meters share."""
+    outliers = compare_amounts(members, new, stored).outliers
+    return sum("factor" in text.parameters for text in outliers)
+
+
+def check_group(community: Community, names: list[str]) -> tuple[int, list[list[bool]]]:
+    """Import the consumption of some households as that of a community of their own.
+
+    Returns:
+        The number of questions about a common factor in true monthly files, which judge each day
+        too, and whether each of `GROUP_FACTORS` is asked in a file of every tenth day.
+    """
+    members = [community.members[name] for name in names]
+
+    def select(first: int, end: int) -> DayTotals:
+        totals = community.select(first, end, names)
+        return {series: days for series, days in totals.items() if series[1] == CONSUMPTION}
+
+    def is_asked(day: int, factor: int) -> bool:
+        new: DayTotals = {}
+        for name in names:
+            wh = community.meters[name][CONSUMPTION][day : day + 1]
+            new |= sum_meter(name, {CONSUMPTION: wh * factor}, day)
+        return bool(count_common_factors(members, new, select(day - REFERENCE_DAYS, day)))
+
+    alarms = sum(
+        count_common_factors(members, select(first, first + MONTH), select(first - MONTH, first))
+        for first in range(0, community.days - MONTH + 1, MONTH)
+    )
+    days = range(REFERENCE_DAYS, community.days, 10)
+    return alarms, [[is_asked(day, factor) for factor in GROUP_FACTORS] for day in days]
+
+
+def print_common_factors(community: Community) -> None:
+    """Print how often a factor of all meters is asked, in the first and the last households.
+
+    Weather moves a small group of one kind further than a mixture of all meters.
+    """
+    print("Common factor: questions in a true year; asked days with the factors", *GROUP_FACTORS)
+    for kind, size in product(("load", "home"), GROUP_SIZES):
+        names = [name for name in community.meters if name.startswith(kind)]
+        if size <= len(names):
+            groups = names[:size], names[-size:]
+            alarms, asked = zip(*(check_group(community, group) for group in groups), strict=True)
+            shares = (f"{share:5.0%}" for share in np.mean(asked, axis=(0, 1)))
+            print(f"{size:2} {kind}s: {alarms[0]:2} and {alarms[1]:2};", *shares)
+
+
 def ask_whole_day(community: Community, name: str, side: int, wh: IntArray, number: int) -> bool:
     """Return whether a file with this complete day of one meter raises a question."""
     day, series = FIRST + timedelta(number), (point_id(name), side)
@@ -345,6 +396,7 @@ def main(paths: list[str]) -> None:
     print_parts(communities.values())
     for community in communities.values():
         print_swaps(community)
+        print_common_factors(community)
 
 
 if __name__ == "__main__":

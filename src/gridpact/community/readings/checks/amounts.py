@@ -30,7 +30,7 @@ from gridpact.community.readings.checks.dead_meters import (
     find_outage,
 )
 from gridpact.community.readings.checks.shape_findings import name_quantity
-from gridpact.community.readings.checks.shapes import BASE_W_MIN
+from gridpact.community.readings.checks.shapes import BASE_W_MIN, WEEK_DAYS
 from gridpact.core.text.translation import Energy, Message
 
 if TYPE_CHECKING:
@@ -329,20 +329,27 @@ def _describe_peak(name: str, direction: int, day: date, peak_w: int, usual_w: i
 
 
 def _estimate_factor(days: Collection[DayTotal], reference: Sequence[DayTotal]) -> list[float]:
-    """Return consumption as a multiple of the usual one; nothing if a meter cannot show that."""
-    if not (usual_wh := median_low(total.energy_wh for total in reference) * len(days)):
+    """Return the factor that all of a meter's values show; nothing if it cannot show one."""
+    if not median_low(total.energy_wh for total in reference):
         return []
-    ratio = sum(total.energy_wh for total in days) / usual_wh
+    energy = _divide_by_usual(*([total.energy_wh for total in x] for x in (days, reference)))
     shapes, usual = ([total.shape for total in x if total.shape] for x in (days, reference))
     if not (shapes and usual):
-        return [ratio]
+        # By its energy alone, a cold, hot or rainy day looks like a doubled one.
+        return [energy] if len(days) >= WEEK_DAYS else []
     # Rain raises what a solar home draws, but at night only if the home has a battery.
     if median_low(shape.base_w for shape in usual) < BASE_W_MIN:
         return []
-    usual_night_wh = max(median_low(shape.night_wh for shape in usual), 1) * len(shapes)
-    night_ratio = sum(shape.night_wh for shape in shapes) / usual_night_wh
-    # A wrong factor shows at night too. The square allows for the nights' own variation.
-    return [median((1, ratio, night_ratio**2))]
+    night = _divide_by_usual(*([shape.night_wh for shape in x] for x in (shapes, usual)))
+    peak = _divide_by_usual(*([total.peak_w for total in x] for x in (days, reference)))
+    # Heaters and air conditioners run at night too, but longer rather than with more power.
+    # So the ratio nearest to 1 counts. The square allows for the nights' own variation.
+    ratios = energy, night**2, peak
+    return [median((1, min(ratios), max(ratios)))]
+
+
+def _divide_by_usual(values: Sequence[int], usual: Sequence[int]) -> float:
+    return sum(values) / len(values) / max(median_low(usual), 1)
 
 
 def _find_shifts(ratios: Mapping[date | None, Sequence[float]]) -> Iterator[Message]:

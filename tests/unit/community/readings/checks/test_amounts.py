@@ -9,7 +9,12 @@ from tests.support.community_folder import FIRST, SUN, day_file, new_office, tak
 from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.members.table import read_members
 from gridpact.community.readings.checks.amounts import MemberAmount, compare_amounts
-from gridpact.community.readings.checks.day_totals import CONSUMPTION, FEED_IN, DayTotal
+from gridpact.community.readings.checks.day_totals import (
+    CONSUMPTION,
+    FEED_IN,
+    DayTotal,
+    sum_intervals,
+)
 
 POINTS = [f"at{number:031}" for number in range(6)]
 
@@ -113,6 +118,35 @@ def test_a_doubling_of_all_members_is_an_outlier_but_ordinary_variation_is_not(m
     assert not any(compare_amounts(members, draw(1, 28, 1), stored).outliers for _ in range(50))
     [warning] = compare_amounts(members, draw(30, 28, 2), stored).outliers
     assert "The typical member consumed 2" in str(warning)
+
+
+USUAL_DAY = [300] * 17 + [1500] * 3 + [300] * 4
+HOT_DAY = [800] * 12 + [1500] * 8 + [800] * 4
+"""An air conditioner that runs day and night more than doubles the energy, but not the peak."""
+
+
+@pytest.mark.parametrize("count", [1, 30])
+@pytest.mark.parametrize(
+    ("first_day", "has_hours", "is_asked"),
+    [
+        (HOT_DAY, True, False),
+        (HOT_DAY, False, False),
+        ([2 * wh for wh in USUAL_DAY], True, True),
+        ([wh // 2 for wh in USUAL_DAY], True, True),
+    ],
+)
+def test_a_day_of_all_members_is_an_outlier_if_it_is_scaled_but_not_if_it_is_hot(
+    members, count, first_day, has_hours, is_asked
+):
+    def sum_days(start, *hours):
+        by_day = {
+            FIRST + timedelta(number): sum_intervals(wh if has_hours else [sum(wh)])
+            for number, wh in enumerate(hours, start)
+        }
+        return {(point, CONSUMPTION): by_day for point in POINTS}
+
+    new = sum_days(28, first_day, *[USUAL_DAY] * (count - 1))
+    assert len(compare_amounts(members, new, sum_days(0, *[USUAL_DAY] * 28)).outliers) == is_asked
 
 
 def test_an_import_compares_its_new_readings_with_the_ledger(tmp_path):
