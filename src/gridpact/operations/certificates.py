@@ -4,7 +4,6 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from datetime import date, timedelta
 from functools import lru_cache
-from math import ceil
 from typing import cast
 
 from gridpact.core.model import Phase
@@ -19,7 +18,6 @@ from gridpact.core.model.certificates import (
     Zone,
     ZoneDay,
 )
-from gridpact.core.text.times import zone_of
 from gridpact.ledger.certificates.ceilings import CEILINGS_SINCE, needs_ceilings
 from gridpact.ledger.certificates.devices import LOAD, output_max_wh
 from gridpact.ledger.certificates.issuance import list_uncertified
@@ -49,7 +47,7 @@ from gridpact.ledger.rules.interfaces import SIMULATION_RULES
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.operations.agents.standard_profile import StandardProfile
+from gridpact.operations.daylight import Region, is_night, read_regions
 from gridpact.operations.duty import Context, Request
 from gridpact.operations.goods import read_rules_version
 from gridpact.operations.view import LedgerView
@@ -116,20 +114,21 @@ def _sum_bounded_output_wh(view: LedgerView, market: Market, devices: Devices) -
 def _plan_ceilings(
     context: Context, zone: str, day: str, starts: range, output_wh: Mapping[str, int]
 ) -> Iterator[Request]:
-    """Yield the members' output under a clear sky, unless the ledger has it already."""
+    """Yield ceilings that rule out the members' export at night, unless the ledger has them."""
     view, market = context.view, context.market.market
     time_zone = cast("TermsHistory", view.value(terms_key(market))).on(day).time_zone
+    if not output_wh or (region := read_regions().get(time_zone)) is None:
+        return
     for owner, max_wh in output_wh.items():
-        ceilings = Ceilings(owner, starts.start, _list_clear_sky_wh(time_zone, starts, max_wh))
+        ceilings = Ceilings(owner, starts.start, _list_ceilings_wh(region, starts, max_wh))
         if view.get(ceilings_key(owner, market, day), Ceilings) != ceilings:
             what = f"state the ceilings for the certificates of {day}"
             yield Request(Kind.CERTIFICATE_CEILINGS, StateCeilings(zone, day, 0), ceilings, what)
 
 
 @lru_cache(maxsize=2**12)  # The duty asks for every unfinished day after every block.
-def _list_clear_sky_wh(time_zone: str, starts: range, max_wh: int) -> list[int]:
-    sun = StandardProfile(zone_of(time_zone))
-    return [ceil(max_wh * sun.compute_clear_sky_share(at_s, at_s + starts.step)) for at_s in starts]
+def _list_ceilings_wh(region: Region, starts: range, max_wh: int) -> list[int]:
+    return [0 if is_night(region, at_s, at_s + starts.step) else max_wh for at_s in starts]
 
 
 def expire_certificates(context: Context) -> Iterator[Request]:

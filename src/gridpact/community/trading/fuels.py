@@ -20,6 +20,7 @@ from gridpact.ledger.certificates.keys import device_key, measured_key
 from gridpact.ledger.rules.fuel_history import Fuel, list_fuels
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.operations.daylight import read_regions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -116,7 +117,8 @@ def _adds_certified_battery(office: Office, person: Person, site: Site) -> bool:
     known_w = read_rating(office, person.id).battery_w
     plant = office.value(device_key(person.id, f"{person.id}-plant"), Device)
     technology = plant.terms.technology if plant else site.technology
-    if technology in SOLAR and _has_rules(office, CEILINGS_SINCE):
+    has_region = office.settings.time_zone in read_regions()
+    if technology in SOLAR and has_region and _has_rules(office, CEILINGS_SINCE):
         return False
     if plant:
         return bool(site.battery_w and not known_w)

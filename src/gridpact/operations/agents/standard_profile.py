@@ -16,8 +16,6 @@ _HOURLY_LOAD = (*_MORNING_LOAD, 12, 11, 10, 10, 11, 14, 17, 17, 16, 13, 10, 8)
 """Relative load in each local hour: low at night, with a peak in the evening."""
 _SOLAR_YIELD = 0.55
 """Power under an average sky with the sun in the zenith, as a share of peak power."""
-_TILT_GAIN = 2.0
-"""Output of tilted panels under a clear sky, as a share of peak power per sine of sun height."""
 _DEFAULT_LATITUDE = 48.0
 _DAYS_PER_YEAR = 365
 _AXIAL_TILT = math.radians(23.44)
@@ -39,11 +37,6 @@ class StandardProfile:
         solar_kw = self.plant_kw * _SOLAR_YIELD * max(0.0, self.compute_sun_height(middle_s))
         net_wh = (solar_kw - load_kw) * WH_PER_KWH * length_s / SECONDS_PER_HOUR
         return max(0.0, -net_wh), max(0.0, net_wh)
-
-    def compute_clear_sky_share(self, start_s: int, end_s: int) -> float:
-        """Return a solar plant's highest output in a period, as a share of its peak power."""
-        height = max(map(self.compute_sun_height, (start_s, end_s)))
-        return min(1.0, _TILT_GAIN * max(0.0, height))
 
     def compute_sun_height(self, time_s: int) -> float:
         """Return the sine of the sun's elevation."""

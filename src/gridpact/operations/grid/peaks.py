@@ -20,6 +20,8 @@ NEARBY_S = 1800
 """Readings this long before and after a time of day count for it too."""
 MARGIN = 1.25
 """Factor on past readings. Above 1, so that a limit does not vanish because homes obeyed it."""
+TILT_GAIN = 2.0
+"""Output of tilted panels under a clear sky, as a share of peak power per sine of sun height."""
 STEP_W = 100
 """Forecasts are rounded up to this, so that similar periods need one calculation."""
 
@@ -49,7 +51,8 @@ def forecast_peaks_w(
     peaks: dict[Side, list[int]] = {Side.OFFER: [], Side.BID: []}
     exports, imports = list_highest_w(Direction.EXPORT), list_highest_w(Direction.IMPORT)
     for period, export_w, import_w in zip(periods, exports, imports, strict=True):
-        clear_sky_w = plant_w * standard.compute_clear_sky_share(period.start, period.stop)
+        height = max(map(standard.compute_sun_height, (period.start, period.stop)))
+        clear_sky_w = plant_w * min(1.0, TILT_GAIN * max(0.0, height))
         known_w = clear_sky_w + battery_w
         if export_w is not None:
             # No margin beyond the rated power, unless the readings show that it is wrong.

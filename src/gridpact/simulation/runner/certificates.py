@@ -266,8 +266,7 @@ class CertificateRun:
     def ceilings(self, first: int, end: int, day: str) -> list[TransactionRequest]:
         """Sign the generation of each plant whose meter also counts the output of storage.
 
-        A real issuer assumes a clear sky. That would cut a simulated plant's own output, because
-        its capacity is only the highest output in the data.
+        A real issuer knows only when it is night, but a simulation knows the generation itself.
         """
         profiles, body = self._profiles, StateCeilings(self._outbox.market, day, 0)
         requests = []

@@ -87,6 +87,12 @@ def test_a_battery_beside_a_certified_plant_is_asked_about_once_unless_it_is_sol
     admit(folder, text)
 
 
+def test_a_solar_plants_battery_is_asked_about_if_the_time_zone_names_no_region(tmp_path):
+    folder = init(tmp_path, "auction", "--certificates", "granular", "--time-zone", "+01:00")
+    findings = plan(folder, table("technology;battery kW", "pv-rooftop;3")).findings
+    assert "fuel_unknown" in {item.code for item in findings}
+
+
 def test_a_certified_plant_gets_its_fuel_from_the_first_open_day(tmp_path):
     folder = found(tmp_path, "auction", "--certificates", "granular").folder
     run("community", "advance", folder, day(3))
