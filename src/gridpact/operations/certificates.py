@@ -6,7 +6,7 @@ from datetime import date, timedelta
 from functools import lru_cache
 from typing import cast
 
-from gridpact.core.model import Phase
+from gridpact.core.model import Phase, SlotState
 from gridpact.core.model.certificates import (
     FREE,
     DailyUse,
@@ -44,9 +44,11 @@ from gridpact.ledger.days.trading import PRO_RATA_SINCE, has_estimated_output
 from gridpact.ledger.days.types import CommunityDay, day_key
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import SIMULATION_RULES
+from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.rules.upgrades import read_opening_version
 from gridpact.operations.daylight import Region, is_night, read_regions
 from gridpact.operations.duty import Context, Request
 from gridpact.operations.goods import read_rules_version
@@ -118,6 +120,9 @@ def _plan_ceilings(
     view, market = context.view, context.market.market
     time_zone = cast("TermsHistory", view.value(terms_key(market))).on(day).time_zone
     if not output_wh or (region := read_regions().get(time_zone)) is None:
+        return
+    slot = view.get(slot_key(market, starts.start), SlotState)
+    if slot is None or read_opening_version(view, read_rules_version(view), slot) < CEILINGS_SINCE:
         return
     for owner, max_wh in output_wh.items():
         ceilings = Ceilings(owner, starts.start, _list_ceilings_wh(region, starts, max_wh))

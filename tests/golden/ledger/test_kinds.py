@@ -184,6 +184,7 @@ from gridpact.ledger.rules.keys import (
     RoundDeals,
     Rounds,
     RulesInForce,
+    Upgrade,
     VotingWeights,
 )
 from gridpact.ledger.rules.paths import Connection
@@ -635,6 +636,7 @@ case(SlotBid(12, MICROGRID, 1_080_000_000))
 case(SlotSteps(STEPPED.lower_steps))
 case(AGREEMENT)
 case(Carry("2023-11-14", -37_500_000))
+case(Upgrade(41))
 case(Clearing(["mite"], 1_080_000_000, HASH, [AGREEMENT]))
 case(BillLine(SLOT, LineKind.GRID_IMPORT, -1, "ann.meter/v1", 400, 600_000, 120_000_000))
 BILL = Bill(

@@ -16,9 +16,10 @@ from gridpact.ledger.certificates.transactions import Ceilings, StateCeilings
 from gridpact.ledger.certificates.zones import certified_market, may_issue, zone_of
 from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.rules.device_limits import get_rating
-from gridpact.ledger.rules.interfaces import Call, DeferredContext
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.terms import StateReader
+from gridpact.ledger.rules.upgrades import read_opening_version
 
 CEILINGS_SINCE = 11
 """First version of the rules with ceilings."""
@@ -29,14 +30,17 @@ def state_ceilings(
 ) -> Verdict:
     """Request ceilings for a member's day that has no certificates yet.
 
-    Rejections: UNKNOWN_SLOT unless the first slot is in the day, UNKNOWN_ZONE, ISSUER_FOREIGN,
-    UNKNOWN_DEVICE if the member has none in the zone, ALREADY_CERTIFIED, DAY_ENDED.
+    Rejections: UNKNOWN_SLOT unless the first slot is in the day, RULES_VERSION_WRONG if it opened
+    before rules 11, UNKNOWN_ZONE, ISSUER_FOREIGN, UNKNOWN_DEVICE if the member has none in the
+    zone, ALREADY_CERTIFIED, DAY_ENDED.
     """
     rules, draft = call.rules, call.draft
     market = certified_market(rules, draft) or ""
     slot = draft.get(slot_key(market, ceilings.first_start_s), SlotState)
     if slot is None or slot.tariff.billing_day != body.day:
         return Verdict.UNKNOWN_SLOT
+    if read_opening_version(draft, rules_version(rules, draft), slot) < CEILINGS_SINCE:
+        return Verdict.RULES_VERSION_WRONG
     if (zone := zone_of(rules, draft, body.zone)) is None:
         return Verdict.UNKNOWN_ZONE
     if not may_issue(rules, draft, zone, call.sender):

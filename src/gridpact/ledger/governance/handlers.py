@@ -102,10 +102,8 @@ from gridpact.ledger.rules.essential_roles import read_parties
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import (
     CLOCK,
-    RULES,
     VOTING,
     Leaf,
-    RulesInForce,
     VotingWeights,
     party_key,
 )
@@ -119,6 +117,7 @@ from gridpact.ledger.rules.seats import (
 )
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.transactions import Claim, Kind, RotateKey
+from gridpact.ledger.rules.upgrades import put_in_force
 from gridpact.ledger.rules.witness import OVERSIGHT_SINCE
 from gridpact.ledger.scores.elections import get_weights, keeps_voters
 
@@ -336,7 +335,7 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
     if changes.changes_seats:
         _store_seats(call, seats, change_seats(seats, changes))
     if changes.rules:
-        draft.put(RULES, RulesInForce(changes.rules))
+        put_in_force(draft, changes.rules)
     store_proposal(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     for other in list_proposals(draft) if changes.terms else ():
         if other.is_open(call.time_s) and other.request.changes.terms:

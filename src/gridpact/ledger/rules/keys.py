@@ -38,6 +38,7 @@ from gridpact.ledger.settlement.score_parts import ScoreParts
 
 CLOCK = "clock"
 RULES = "rules"
+UPGRADE = "upgrade"
 VOTING = "voting"
 PREFERENCE = "preference"
 UNBILLED = "unbilled"
@@ -48,6 +49,13 @@ class RulesInForce(Wire, frozen=True):
     """The current version of the rules; absent until it differs from the genesis version."""
 
     version: Natural
+
+
+class Upgrade(Wire, frozen=True):
+    """The moment at which a version of the rules came into force on a running chain."""
+
+    phase: Natural
+    """Number of the last phase transaction. Slots that were open by then predate the version."""
 
 
 class VotingWeights(Wire, frozen=True):
@@ -273,6 +281,7 @@ def _hired_nano(job: TraceJob, _: Phase) -> int:
 CORE_LEAVES = (
     Leaf(CLOCK, Clock, Privacy.PUBLIC),
     Leaf(RULES, RulesInForce, Privacy.PUBLIC),
+    Leaf(UPGRADE, Upgrade, Privacy.PUBLIC),
     Leaf(VOTING, VotingWeights, Privacy.PUBLIC),
     Leaf("party", Party, Privacy.PUBLIC),
     Leaf("metering", Metering, Privacy.PUBLIC, of_kind),

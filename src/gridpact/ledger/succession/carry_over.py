@@ -52,7 +52,7 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("goods-orders", "goods-books", "goods-trades", "goods-turnover", "goods-day"),
     *("composite", "backing", "fuel", "intensities", "carbon-day", "corrected-carbon"),
     *("own-prices", "own-price-day", "allocated-slots", "device-override"),
-    *("grid-rules", "grid-limits", "grid-check"),
+    *("grid-rules", "grid-limits", "grid-check", "upgrade"),
 }
 """Namespaces that mean the same in every market."""
 _MARKET_NAMESPACES = frozenset(

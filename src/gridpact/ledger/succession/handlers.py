@@ -24,11 +24,12 @@ from gridpact.ledger.policy.moves import PAUSE, is_agreed_successor
 from gridpact.ledger.policy.prices import SETTLED_PRICES_SINCE
 from gridpact.ledger.rules.identities import IDENTITIES_SINCE, IDENTITY, IDENTITY_CHANGE
 from gridpact.ledger.rules.interfaces import Call, KindRule, rules_version
-from gridpact.ledger.rules.keys import CLOCK, Leaf
+from gridpact.ledger.rules.keys import CLOCK, UPGRADE, Leaf
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.own_prices import OWN_PRICES_SINCE
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.statements import check_lines, line_count
+from gridpact.ledger.rules.upgrades import UPGRADES_SINCE
 from gridpact.ledger.succession.carry_over import (
     PARTIES,
     commit_to,
@@ -60,6 +61,7 @@ _NAMESPACES_SINCE = {
     **dict.fromkeys(("fuel", "intensities", "carbon-day", "corrected-carbon"), FUELS_SINCE),
     **dict.fromkeys(("own-prices", "own-price-day", "allocated-slots"), OWN_PRICES_SINCE),
     CEILINGS: CEILINGS_SINCE,
+    UPGRADE: UPGRADES_SINCE,
 }
 """First rules version of the namespaces that are younger than the import."""
 

@@ -21,6 +21,7 @@ from gridpact.ledger.rules.fulfilment import (
 )
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.obligations import Allocation, Obligation, SlotObligations
+from gridpact.ledger.rules.upgrades import read_opening_version
 from gridpact.ledger.settlement import deliverable_wh
 from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO
 from gridpact.markets.bilateral.delivery import ALLOCATIONS, Delivery
@@ -116,7 +117,7 @@ def find_defaults(
     """Return a slot's defaults by member; curtailed energy is not a default.
 
     Args:
-        version: the version of the rules in force.
+        version: the version of the rules under which the contracts were signed.
     """
     is_netted = version >= NETTING_SINCE and rules.joint_default is JointDefault.FREE
     defaults = defaultdict(list)
@@ -188,7 +189,8 @@ def hold_for_defaults(
 ) -> None:
     """Replace the recorded defaults of a slot, and escrow their maximum cost."""
     rules = bilateral_rules(market).penalties
-    by_owner = find_defaults(deliveries, slot.tariff, rules, draft.rules_version)
+    version = read_opening_version(draft, draft.rules_version, slot)
+    by_owner = find_defaults(deliveries, slot.tariff, rules, version)
     owners = {owner for delivery in deliveries for owner in (delivery.seller, delivery.buyer)}
     if records_fulfilment(draft, market.market):
         # An estimate may have replaced the reading behind an earlier default, which must go too.

@@ -53,16 +53,17 @@ def test_only_the_export_by_day_is_certified_also_after_a_correction(tmp_path):
     assert "audit ok" in run("ledger", "audit", folder / LEDGER)
 
 
-def test_a_day_that_was_certified_under_rules_10_keeps_its_certificates(tmp_path):
+def test_the_days_that_opened_under_rules_10_keep_all_their_certificates(tmp_path):
     with pytest.MonkeyPatch.context() as patch:
         for module in ("actions.founding", "office"):
             patch.setattr(f"gridpact.community.{module}.RULES_VERSION", 10)
-        folder = found_with_battery(tmp_path)
-        run("community", "advance", folder, day(31))
-        report(folder, 29, 2000, 3600)
-        run("community", "advance", folder, f"{day(33)}T04:00")
-        assert (Office.open(folder).rules_version, sum_certified_wh(folder)) == (10, 13_200)
-    report(folder, 30, 2000, 3600)
+        folder = found_with_battery(tmp_path, "--start", day(28))
+        run("community", "advance", folder, day(29))
+        assert Office.open(folder).rules_version == 10
+    report(folder, 28, 2000, 3600)  # This raises the rules, when the 29th is already open.
+    run("community", "advance", folder, day(31))
+    for number in (29, 30):
+        report(folder, number, 2000, 3600)
     run("community", "advance", folder, day(34))
     run("community", "close", folder, "2026-11")
-    assert (Office.open(folder).rules_version, sum_certified_wh(folder)) == (11, 13_200 + 6_000)
+    assert sum_certified_wh(folder) == 2 * 13_200 + 6_000

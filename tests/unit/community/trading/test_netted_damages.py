@@ -11,7 +11,8 @@ from tests.support.trading_invoices import (
     sign_contract,
 )
 
-from gridpact.community.office import LEDGER, Office
+from gridpact.community.office import KEY, LEDGER, Office
+from gridpact.node.signer.keyfile import unlock
 
 CENT = 10**7
 TABLE = (
@@ -35,30 +36,42 @@ def read_days(folder):
 
 
 def test_the_days_before_the_upgrade_keep_their_cents_and_the_later_ones_are_netted(tmp_path):
-    """On both days, Sun sells Ada 4 kWh at noon. Sun supplies 0.5 kWh, and Ada needs only one."""
+    """On each day, Sun sells Ada 4 kWh at noon. Ada needs only one, and Sun supplies even less.
+
+    At the upgrade, the 28th is final, and the 29th has its contract but no readings yet.
+    """
     with pytest.MonkeyPatch.context() as patch:
         for module in ("actions.founding", "office"):
             patch.setattr(f"gridpact.community.{module}.RULES_VERSION", 10)
-        options = "--start", day(29), "--term", "wait=2h"
+        options = "--start", day(28), "--term", "wait=2h"
         folder = found(tmp_path, "bilateral", *options, table=TABLE).folder
         run("community", "instruct", folder, "m2", "--set", "contract_percent=0")
-        for number in (29, 30):
+        for number in (28, 29):
             run("community", "advance", folder, f"{day(number - 1)}T13:00")
             sign_contract(folder, number, 12, 4_000)
-        report(folder, 29, 0.5)
+        report(folder, 28, 0.5)
         (before,) = read_days(folder)
         assert Office.open(folder).rules_version == 10
-    report(folder, 30, 0.5)
+    Office.open(folder).upgrade_rules(unlock(folder / KEY))
+    run("community", "advance", folder, f"{day(29)}T13:00")
+    sign_contract(folder, 30, 12, 4_000)
+    report(folder, 29, 0.5)
+    report(folder, 30, 0.25)
     run("community", "close", folder, "2026-11")
     assert Office.open(folder).rules_version == 11
-    first, second = read_days(folder)
+    first, traded, second = read_days(folder)
     assert first == before
-    assert "damages_received" not in {item["kind"] for item in first["penalties"]}
+    amounts = [
+        [(item["kind"], item["amount_nano"]) for item in own["penalties"]]
+        for own in (first, traded)
+    ]
+    assert amounts[0] == amounts[1]
+    assert "damages_received" not in dict(amounts[0])
     (damages,) = (item for item in second["penalties"] if item["kind"] == "damages_received")
-    assert damages["missing_wh"] == 500
-    assert damages["amount_nano"] == 500 * damages["price_micro_per_kwh"] > 0
+    assert damages["missing_wh"] == 750
+    assert damages["amount_nano"] == 750 * damages["price_micro_per_kwh"] > 0
     (statement,) = (item for item in list_documents(folder, "m1") if item.purpose == "penalties")
-    fines_nano = 2 * sum(item["amount_nano"] for item in before["penalties"])
+    fines_nano = 3 * sum(item["amount_nano"] for item in before["penalties"])
     assert abs(statement.total_cents + (fines_nano + damages["amount_nano"]) / CENT) <= 0.5
     require_explained_balances(folder)
     assert "audit ok" in run("ledger", "audit", folder / LEDGER)

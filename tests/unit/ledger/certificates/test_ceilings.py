@@ -9,7 +9,7 @@ from gridpact.core.model import Verdict
 from gridpact.ledger.certificates.keys import ceilings_key
 from gridpact.ledger.certificates.transactions import Ceilings, StateCeilings
 from gridpact.ledger.days.types import EndDay
-from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.rules.transactions import Kind, RaiseRules
 
 OK = Verdict.ACCEPTED
 
@@ -49,6 +49,13 @@ def test_an_ended_day_loses_its_ceilings_and_gets_no_more_certificates(bench):
     assert (bench.bill_day(), bench.apply(Kind.END_DAY, EndDay(MARKET, DAY, 0))) == (OK, OK)
     assert bench.view.entry(ceilings_key("ann", MARKET, DAY)) is None
     bench.refuse(bench.issue(4600), Verdict.DAY_ENDED)
+
+
+def test_a_day_that_opened_under_rules_10_gets_no_ceilings():
+    bench = LimitedBench(10)
+    bench.run_until(SLOT)
+    assert bench.apply(Kind.RAISE_RULES, RaiseRules(11, 0)) == OK
+    bench.refuse(write_ceilings(bench, 0), Verdict.RULES_VERSION_WRONG)
 
 
 def test_an_ended_day_without_certificates_gets_no_ceilings():

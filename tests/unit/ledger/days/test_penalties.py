@@ -242,17 +242,17 @@ def test_a_shortfall_that_only_a_correction_shows_lowers_the_damages_but_costs_n
     assert correct(bench, ada=0) == {}
 
 
-def test_a_slot_that_became_final_under_rules_10_is_never_netted():
+def test_a_slot_that_opened_under_rules_10_is_never_netted():
     bench = sign_contracts(slots=2, rules=10, market=NETTING)
     others = {name: values * 2 for name, values in OTHERS.items()}
     bench.deliver(others | {"sun": [0, 0], "ada": [-3_000] * 2}, last=Phase.SETTLED)
     bench.move(Phase.FINAL)
     assert bench.apply(Kind.RAISE_RULES, RaiseRules(11, 0)) == Verdict.ACCEPTED
     bench.move(Phase.FINAL, first_s=slot_start(1))
-    first = {"sun": -45 - 96, "ada": 45, "ben": 48, "mill": 48}
+    first = {"sun": -96, "ben": 48, "mill": 48}
     assert bill_penalties(bench) == first
     bench.import_file({"ada": [-4_000] * 2})
-    assert bill_penalties(bench, NEXT_PERIOD) == first | {"sun": -60 - 96, "ada": 60}
+    assert bill_penalties(bench, NEXT_PERIOD) == first
 
 
 @pytest.mark.parametrize("estimated", ["sun", "ada"])
