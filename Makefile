@@ -50,8 +50,8 @@ COMPRESSION ?= -Zzstd -z1
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
-demo: .venv/.run          ## one trading day: ledger, settlement, report in out/demo
-	$(BIN)/gridpact run --out out/demo --replace $(ARGS)
+demo: .venv/.run          ## a week in which all five papers work together, with its report in out/demo
+	$(BIN)/gridpact run five-papers --out out/demo --replace $(ARGS)
 help:                     ## this list
 	@sed -nE 's/^([a-z-]+):.*## /\1 /p' Makefile | while read -r name text; do printf '%-15s %s\n' "$$name" "$$text"; done
 test: .venv/.test         ## the main subjects, in 3 to 8 minutes; ARGS="tests/unit/ledger" for a folder instead
@@ -160,7 +160,7 @@ clean:                    ## remove everything that make made
 	else echo "Install Python $(PYTHON_VERSION) or uv (https://docs.astral.sh/uv/), and run make again." >&2; exit 1; fi
 	touch $@
 .venv/.run: .venv/.made pyproject.toml constraints.txt
-	$(LOCKED) --editable '.[run,web,microgrid]'
+	$(LOCKED) --editable '.[run,web,microgrid,outsourcing]'
 	$(BIN)/python -m compileall -q -j 0 src  # pip writes no bytecode for an editable package
 	touch $@
 .venv/.test: .venv/.run

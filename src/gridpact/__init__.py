@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     )
     from gridpact.apps.api.community import Community
     from gridpact.apps.client.member import MemberClient
+    from gridpact.core.model.consensus_policy import Standing
 else:
     __getattr__, __dir__ = export_lazily(__name__)
 
@@ -58,6 +59,7 @@ __all__ = [
     "Quote",
     "QuoteContext",
     "Result",
+    "Standing",
     "SweepGains",
     "__version__",
     "audit",

@@ -116,21 +116,24 @@ ENGINES = {
     "cometbft": Engine(changes_seats=True, seats_since=0),
 }
 """Engines by the name used in block records and settings."""
-ENGINES |= {
-    name: Engine(import_path) for name, import_path in list_plugins("protocols", ENGINES).items()
-}
+_PLUGINS = list_plugins("protocols", ENGINES)
+ENGINES |= {name: Engine(import_path) for name, import_path in _PLUGINS.items()}
 NETWORK_ENGINES = tuple(name for name, engine in ENGINES.items() if engine.network)
 """Engines that start one process per validator."""
 REPLICA_ENGINES = tuple(name for name, engine in ENGINES.items() if engine.protocol)
 """Engines that run a gridpact replica."""
 VALIDATORS_MAX = 16
 """Maximum number of validator processes that a run or a test network starts on one machine."""
-PAPER_ENGINES = ("raft", "weighted-raft", "sdbft", "score-dpos")
-"""Engines whose protocol the simulator also has in the profile `paper`."""
-VOTERS = range(3, 101)
-"""Numbers of voters with which a protocol can be simulated."""
+PUBLISHED_ENGINES = ("raft", "weighted-raft", "sdbft", "score-dpos")
+"""Engines whose protocol the simulator also has as we read it in its paper."""
+PAPER_ENGINES = (*PUBLISHED_ENGINES, *_PLUGINS)
+"""Engines with the profile `paper`. A plug-in runs the same protocol in both profiles."""
+PROFILES = {"paper": PAPER_ENGINES, "hardened": REPLICA_ENGINES}
+"""The profiles in which members can vote on a simulated network, each with its engines."""
+VOTERS = range(3, 151)
+"""Numbers of voters with which a protocol can be simulated. [WANG24], 4.2, has 150."""
 VOTERS_DEFAULT = 30
-"""Number of members that vote in a replay at most, unless it is set. Source: [XIONG23], 5.1."""
+"""Number of members that vote in a simulation at most, unless it is set. Source: [XIONG23], 5.1."""
 
 
 def check_engine(
@@ -140,21 +143,20 @@ def check_engine(
     if engine not in ENGINES:
         return [Problem(f"{prefix}engine", f"{engine!r} is not one of: {', '.join(ENGINES)}")]
     if profile is not None:
-        return _check_replay(engine, validators, prefix, profile)
+        return _check_profile(engine, validators, prefix, profile)
     if ENGINES[engine].network and validators is not None and not 1 <= validators <= VALIDATORS_MAX:
         message = f"{shown(validators)} is not in 1..{VALIDATORS_MAX} for {engine}"
         return [Problem(f"{prefix}validators", message)]
     return []
 
 
-def _check_replay(engine: str, voters: int | None, prefix: str, profile: str) -> list[Problem]:
+def _check_profile(engine: str, voters: int | None, prefix: str, profile: str) -> list[Problem]:
     problems = []
-    engines = {"paper": PAPER_ENGINES, "hardened": REPLICA_ENGINES}
-    if profile not in engines:
-        message = f"{shown(profile)} is not one of: {', '.join(engines)}"
+    if profile not in PROFILES:
+        message = f"{shown(profile)} is not one of: {', '.join(PROFILES)}"
         problems.append(Problem(f"{prefix}profile", message))
-    elif engine not in engines[profile]:
-        message = f"the profile {profile} needs one of {', '.join(engines[profile])}, not {engine}"
+    elif engine not in PROFILES[profile]:
+        message = f"the profile {profile} needs one of {', '.join(PROFILES[profile])}, not {engine}"
         problems.append(Problem(f"{prefix}engine", message))
     if voters is not None and voters not in VOTERS:
         message = f"{shown(voters)} is not in {VOTERS[0]}..{VOTERS[-1]} for a simulated protocol"

@@ -40,6 +40,8 @@ class Feature(Flag):
     """One meter per member, behind which a plant may or may not have its own register."""
     LOCAL_PRICES = auto()
     """A mean local price per slot, which households learn and plan for."""
+    DEFAULTS = auto()
+    """Simulated members that break their contracts on purpose."""
 
 
 class Listing(NamedTuple):
@@ -240,7 +242,7 @@ _BUILT_IN = {
         solver="gridpact.markets.blocks.agents.solver_duty:propose_blocks",
         solver_packages=("highspy",),
         scenarios="gridpact.markets.blocks.io.village:village_scenario",
-        lacks=_NO_ORDERS | Feature.FIXED_TRADES | Feature.CONTRACTS,
+        lacks=_NO_ORDERS | Feature.FIXED_TRADES | Feature.CONTRACTS | Feature.DEFAULTS,
     ),
 }
 BUILT_IN_ORDER_BOOKS = tuple(name for name, market in _BUILT_IN.items() if market.match)

@@ -1,4 +1,4 @@
-"""Market rules and strategies that are passed as functions, and the display of their errors."""
+"""Market rules, strategies and scores passed as functions, and the display of their errors."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -82,6 +82,19 @@ def add_functions(
     if problems:
         raise InputError(problems)
     return scenario
+
+
+def add_score(scenario: Scenario, score: Function | None) -> Scenario:
+    """Return a scenario whose simulated voters are chosen by a user's score, if there is one.
+
+    Raises:
+        InputError: the score is not a function of one argument.
+    """
+    if score is None:
+        return scenario
+    if problems := _check_function("score", score, 1):
+        raise InputError(problems)
+    return replace(scenario, consensus=replace(scenario.consensus, score=score))
 
 
 def _check_function(where: str, function: object, arguments: int) -> list[Problem]:

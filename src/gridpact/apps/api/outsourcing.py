@@ -22,7 +22,12 @@ from gridpact.apps.api.units import convert_units
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem, install
 from gridpact.core.model.carbon import FloatArray, SolvedFlow
-from gridpact.core.model.trace_jobs import PROVIDERS_MAX, SUBSTATIONS_MAX, TraceMode
+from gridpact.core.model.trace_jobs import (
+    PROVIDER_BEHAVIOURS,
+    PROVIDERS_MAX,
+    SUBSTATIONS_MAX,
+    TraceMode,
+)
 from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.energy.carbon.checks import check_flow, check_intensity
@@ -135,7 +140,6 @@ def outsource(
 
 def find_problems(options: JobOptions, names: ArgumentNames) -> list[Problem]:
     """Return all problems of a job's options."""
-    from gridpact.lab.faulty_providers import KINDS
     from gridpact.node.engine.identity import EMBEDDED
 
     hosts = options.hosts
@@ -145,7 +149,7 @@ def find_problems(options: JobOptions, names: ArgumentNames) -> list[Problem]:
     counts: list[tuple[str, object, int, int]] = []
     if _is_list(options.providers):
         behaviours = islice(options.providers, PROVIDERS_MAX)
-        choices += [("providers", name, ("honest", *KINDS)) for name in behaviours]
+        choices += [("providers", name, PROVIDER_BEHAVIOURS) for name in behaviours]
         counts.append(("providers", len(options.providers), 1, PROVIDERS_MAX))
     else:
         message = f"{options.providers!r} is not a list; pass one such as ['honest', 'zeros']"

@@ -136,6 +136,7 @@ class Result:
         "violations", "One row per limit that was violated in a slot after all curtailment."
     )
     consensus = _frames("consensus", "One row per simulated round; empty without a profile.")
+    voters = _frames("voters", "One row per day and simulated voter: score, weight and ban.")
     origins = _frames("origins", "One row per participant: where its purchases came from.")
     homes = _frames("homes", "One row per member with a battery, flexible load or vehicle.")
     device_slots = _frames(
@@ -191,7 +192,7 @@ class Result:
 
     @cached_property
     def scores(self) -> pl.DataFrame:
-        """One row per day and member: credit, total score and the ledger's own voting weight."""
+        """One row per day and member: credit, total score and the next day's voting weight."""
         return build_scores(self.result)
 
     def report(self, path: str | Path) -> Path:

@@ -9,17 +9,17 @@ from pathlib import Path
 
 import polars as pl
 
-from gridpact.apps.api.replays import run_with_profile
+from gridpact.apps.api.engines import EMBEDDED_CHOICE, EngineChoice, run_on_engine
+from gridpact.apps.api.outside_checks import PARENT
 from gridpact.core.errors import InputError
 from gridpact.core.files import DATA_BYTES_MAX, read_bytes, write_atomically
 from gridpact.core.model import RunResult, Scenario, SlotResult
 from gridpact.core.output_files import is_unchanged, read_file_list, replace_output
-from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.launcher import NETWORK
 from gridpact.node.membership.settings import NODE
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.export.columns import SLOTS
-from gridpact.simulation.reports.export.consensus_columns import CONSENSUS
+from gridpact.simulation.reports.export.consensus_columns import CONSENSUS, VOTERS
 from gridpact.simulation.reports.export.device_columns import DEVICE_SLOTS
 from gridpact.simulation.reports.export.table_files import (
     TABLES,
@@ -52,9 +52,7 @@ def run_into_folder(
     progress: Progress | None = None,
     *,
     started: float | None = None,
-    engine: str = EMBEDDED,
-    validators: int | None = None,
-    profile: str | None = None,
+    choice: EngineChoice = EMBEDDED_CHOICE,
     trade_log: TradeLog | None = None,
 ) -> tuple[RunResult, dict[str, object]]:
     """Run a scenario and write all its results into a folder.
@@ -63,9 +61,7 @@ def run_into_folder(
         scenario: the scenario to run.
         target: the output folder, in which an earlier run is replaced at the end.
         progress: called after each slot.
-        engine: the consensus engine that orders the transactions.
-        validators: number of validators; None uses the default of `gridpact run`.
-        profile: if given, the members vote in a simulation of the engine's protocol.
+        choice: the engine that orders the transactions.
         started: `time.perf_counter()` at the start of the run, if that preceded this call.
         trade_log: receives all orders and trades.
 
@@ -77,17 +73,9 @@ def run_into_folder(
         StoreError: writing failed.
     """
     began = time.perf_counter() if started is None else started
-    folders, unlisted = (LEDGER, f"{NETWORK}/*"), _guess_outputs(target)
+    folders, unlisted = (LEDGER, PARENT, f"{NETWORK}/*"), _guess_outputs(target)
     with replace_output(target, COMMAND, folders=folders, unlisted=unlisted) as aside:
-        result = run_with_profile(
-            scenario,
-            aside / LEDGER,
-            progress,
-            engine=engine,
-            validators=validators,
-            profile=profile,
-            trade_log=trade_log,
-        )
+        result = run_on_engine(scenario, aside / LEDGER, choice, progress, trade_log)
         if result.ledger.path is None:
             return result, _write(result, aside, target, began)
         at_target = dataclasses.replace(result.ledger, path=target / LEDGER)
@@ -122,7 +110,7 @@ def list_outputs(folder: Path, participant: str) -> list[str]:
 def _guess_outputs(folder: Path) -> Iterator[str]:
     """Yield the paths that a run of a release before 0.4 wrote without listing them."""
     yield from (MANIFEST, LEDGER, REPORT, "report.md", "bills.csv", "slots.csv", "bills.xlsx")
-    later = DEVICE_SLOTS, CONSENSUS
+    later = DEVICE_SLOTS, CONSENSUS, VOTERS
     yield from (f"tables/{table.name}.parquet" for table in TABLES if table not in later)
     # Users keep their grid models in a folder of this name too.
     homes = (folder / NETWORK).glob(f"validator-*/{NODE}")

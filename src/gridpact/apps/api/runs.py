@@ -7,16 +7,16 @@ from numbers import Integral
 from pathlib import Path
 from typing import Any
 
-from gridpact.apps.api.functions import Function, Strategies, add_functions, hide_frames
-from gridpact.apps.api.replays import run_with_profile
+from gridpact.apps.api.engines import check_engine_name, choose_engine, run_on_engine
+from gridpact.apps.api.functions import Function, Strategies, add_functions, add_score, hide_frames
 from gridpact.apps.api.results import Result
 from gridpact.apps.api.run_folder import LEDGER, run_into_folder
 from gridpact.apps.api.version_notice import note_old_version
-from gridpact.consensus.engines import check_engine
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import CertificatePolicy, RunResult, Scenario
 from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.model.consensus_policy import ScoreFunction
 from gridpact.core.output_files import is_unused
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder
@@ -32,6 +32,7 @@ from gridpact.simulation.scenario import (
     scenario_file,
 )
 from gridpact.simulation.scenario.dictionary import DICTIONARY, convert_dictionary
+from gridpact.simulation.scenario.loader import BUILTIN
 from gridpact.simulation.scenario.market_settings import OWN_RULE, in_market
 from gridpact.simulation.scenario.setting_effects import is_about_setting
 from gridpact.simulation.study import Study, run_study
@@ -48,19 +49,20 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
     out: str | Path | None = None,
     days: int | None = None,
     seed: int | None = None,
-    engine: str = EMBEDDED,
+    engine: str | None = None,
     validators: int | None = None,
     profile: str | None = None,
     market: str | Function | None = None,
     certificates: str | None = None,
     strategy: Strategies | None = None,
+    score: ScoreFunction | None = None,
 ) -> Result:
     """Simulate the days of a scenario: orders, clearing, ledger, grid, settlement, bills.
 
     Args:
-        scenario: a TOML file, a dictionary with the same keys, a scenario object, a
-            market-specific input (for microgrids: a JSON file,
-            `aeps22` or `rural-quarters`), or None for a built-in day.
+        scenario: a TOML file, a dictionary with the same keys, a scenario object, the name of a
+            built-in one such as `five-papers`, a market-specific input (for microgrids: a JSON
+            file, `aeps22` or `rural-quarters`), or None for the built-in day.
         out: new or empty folder for the ledger, report and tables. Without it, the ledger is
             kept in a temporary folder that is deleted with the result.
         days: overrides the scenario's number of days.
@@ -68,16 +70,20 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
             in a scenario object, whose members are fixed.
         engine: the engine that orders transactions, one of `gridpact.consensus.engines.ENGINES`.
             `memory` writes no ledger; all engines except `memory` and `embedded` start one
-            process per validator.
+            process per validator. This and the next two override the scenario's `[consensus]`; if
+            neither names an engine, it is `embedded`.
         validators: number of validators for a networked engine, by default one. With a profile,
-            the number of members that vote, from 3 to 100; by default all, up to 30.
-        profile: `paper` or `hardened` starts no validators, but replays the run through the
-            engine's protocol on a simulated network, for the table `consensus`.
+            the number of members that vote, from 3 to 150; by default all, up to 30.
+        profile: `paper` or `hardened` starts no validators. Instead the members commit each round
+            with the engine's protocol on a simulated network, for the tables `consensus` and
+            `voters`. `none` removes the scenario's profile.
         market: overrides the scenario's market mechanism: a name, or a function that takes an
             `OrderBook` and returns one price or one for each trade.
         certificates: overrides the scenario's certificate scheme: `granular`, `eu-go` or `cn-gec`.
         strategy: a function that takes a `QuoteContext` and returns a price, a `Quote` or None;
             for all members, or in a dictionary by member.
+        score: with a profile, a function that takes a `Standing` and returns the number that
+            decides the member's seat or voting weight.
 
     Raises:
         InputError: the scenario, its data or the arguments are invalid; lists all problems.
@@ -90,37 +96,31 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
     """
     check_types(
         out=(out, PATH | None),
-        engine=(engine, str),
+        engine=(engine, str | None),
         validators=(validators, Integral | None),
         profile=(profile, str | None),
     )
-    if validators is None and profile is None:
-        validators = 1
-    problems = check_engine(engine, validators, profile=profile)
+    problems = check_engine_name(engine, profile)
     name, rule = (market, None) if isinstance(market, str) else (None, market)
     chosen = choose_scenario(
         scenario, days=days, seed=seed, market=name, certificates=certificates, problems=problems
     )
-    chosen, log = add_functions(chosen, rule, strategy, EMBEDDED if profile else engine), TradeLog()
+    chosen = add_score(chosen, score)
+    choice = choose_engine(chosen, engine, validators, profile)
+    if choice.validators is None:
+        choice = choice._replace(validators=1)
+    chosen = add_functions(chosen, rule, strategy, EMBEDDED if choice.profile else choice.engine)
+    log = TradeLog()
     if out is not None:
         target = Path(out)
         if not is_unused(target):
             raise InputError([Problem("out", f"{target} is not an empty folder; name another")])
-        result, _ = run_into_folder(
-            chosen, target, engine=engine, validators=validators, profile=profile, trade_log=log
-        )
+        result, _ = run_into_folder(chosen, target, choice=choice, trade_log=log)
         _warn_about_settings(result)
         return Result(result, trade_log=log)
     temporary = make_scratch_folder()
     try:
-        finished = run_with_profile(
-            chosen,
-            temporary / LEDGER,
-            engine=engine,
-            validators=validators,
-            profile=profile,
-            trade_log=log,
-        )
+        finished = run_on_engine(chosen, temporary / LEDGER, choice, trade_log=log)
         _warn_about_settings(finished)
     except BaseException:
         remove_scratch_folder(temporary)
@@ -230,7 +230,8 @@ def _read(
         made: Scenario = load(MARKETS[market].scenarios)(source, days)
         return made
     base = builtin_scenario() if source is None else load_scenario(source, seed=seed)
-    base = dataclasses.replace(base, argument=str(source or ""))
+    argument = scenario if str(scenario) in BUILTIN else source
+    base = dataclasses.replace(base, argument=str(argument or ""))
     return base if market is None else in_market(base, market)
 
 

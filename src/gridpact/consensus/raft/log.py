@@ -17,10 +17,15 @@ if TYPE_CHECKING:
     from gridpact.consensus.raft.records import Snapshot, Stored
 
 
+def _name_voters(configurations: list[tuple[int, Configuration]]) -> frozenset[str]:
+    sides = (side for _, logged in configurations for side in (logged.voters, logged.before))
+    return frozenset(voter.name for side in sides for voter in side)
+
+
 class Log:
     """A log indexed from 1. Entries up to the snapshot's index have been compacted."""
 
-    __slots__ = ("configurations", "entries", "last_index", "snapshot")
+    __slots__ = ("configurations", "entries", "last_index", "snapshot", "voters")
 
     def __init__(self, stored: Stored) -> None:
         self.snapshot: Snapshot = stored.snapshot
@@ -31,6 +36,8 @@ class Log:
             (stored.snapshot.index, stored.snapshot.configuration)
         ]
         """Ordered (index, configuration) pairs of the snapshot and each configuration entry."""
+        self.voters = _name_voters(self.configurations)
+        """The voters of all these configurations."""
         self.replace_from(stored.snapshot.index + 1, stored.entries)
 
     @property
@@ -60,11 +67,13 @@ class Log:
             # A configuration is rolled back together with its entry.
             while self.configurations[-1][0] >= first:
                 self.configurations.pop()
+            self.voters = _name_voters(self.configurations)
         self.entries.extend(entries)
         self.last_index = first + len(entries) - 1
         for index, entry in enumerate(entries, start=first):
             if entry.configuration:
                 self.configurations.append((index, decode(Configuration, entry.payload)))
+                self.voters |= _name_voters(self.configurations[-1:])
 
     def batch(self, first: int) -> list[Entry]:
         """Return as many entries from `first` onwards as fit into one message."""
@@ -125,5 +134,6 @@ class Log:
         later = [pair for pair in self.configurations if pair[0] > snapshot.index]
         kept = later if snapshot.keeps_rest else []
         self.configurations = [(snapshot.index, snapshot.configuration), *kept]
+        self.voters = _name_voters(self.configurations)
         self.snapshot = snapshot
         self.last_index = snapshot.index + len(self.entries)

@@ -146,7 +146,8 @@ class RaftReplica:
 
     def _set_contacts(self, contacts: Collection[str]) -> None:
         self._contacts = frozenset(contacts)
-        self._senders_cache = (self.membership, self._contacts | self.membership.members)
+        voters = self.state.log.voters
+        self._senders_cache = (voters, self._contacts | voters)
 
     def _on_persisted(self, token: int) -> None:
         """Count the replica's own vote or entries. Ours: they count only once they are durable."""
@@ -187,18 +188,10 @@ class RaftReplica:
 
     def _known_senders(self) -> frozenset[str]:
         """Return the permitted senders: contacts and the voters of all logged configurations."""
-        membership, configurations = self.state.membership, self.state.log.configurations
-        if len(configurations) == 1:
-            if self._senders_cache[0] is not membership:
-                self._senders_cache = (membership, self._contacts | membership.members)
-            return self._senders_cache[1]
-        logged = (configuration for _, configuration in configurations)
-        voters = (
-            voter.name
-            for logged_configuration in logged
-            for voter in (*logged_configuration.voters, *logged_configuration.before)
-        )
-        return self._contacts.union(membership.members, voters)
+        voters = self.state.log.voters
+        if self._senders_cache[0] is not voters:
+            self._senders_cache = (voters, self._contacts | voters)
+        return self._senders_cache[1]
 
     def _is_contradiction(self, message: RaftMessage, peer: str) -> bool:
         """Return whether a message conflicts with a committed entry or with the term's leader.

@@ -21,6 +21,7 @@ from gridpact.core.model.market import (
     Side,
     SlotState,
 )
+from gridpact.core.model.outside_checks import Anchoring, SpotCheck
 from gridpact.core.model.slots import Slot
 
 if TYPE_CHECKING:
@@ -539,7 +540,9 @@ class RunResult:
     energy_changes: dict[str, EnergyChange] = field(default_factory=dict)
     """The change of the energy in devices, by the id of each member for which it is not zero."""
     consensus: ConsensusRun | None = None
-    """The replay through a simulated protocol; None if the run had no profile."""
+    """The members' simulated consensus; None if the run had no profile."""
+    anchoring: Anchoring | None = None
+    spot_check: SpotCheck | None = None
     home_series: HomeSeries | None = field(default=None, repr=False, compare=False)
     """The homes' flows in every slot; None without homes, and in a study."""
     frames: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)

@@ -5,7 +5,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from datetime import date
+from datetime import date, timedelta
 from enum import IntEnum
 from pathlib import Path
 from typing import Any
@@ -13,6 +13,12 @@ from typing import Any
 from gridpact.core.model.allowances import AllowancePolicy
 from gridpact.core.model.carbon_allocations import CarbonRules
 from gridpact.core.model.certificates import Scheme
+from gridpact.core.model.consensus_policy import (
+    DEFAULT_CONSENSUS,
+    ConsensusPolicy,
+    Misconduct,
+    Offence,
+)
 from gridpact.core.model.devices import Weather
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.model.grid_terms import GridCharges, ImportLimit
@@ -111,6 +117,8 @@ class CarbonPolicy:
     validator_checks: bool = True
     """Whether each validator also traces the carbon, if the consensus engine ranks validators by
     the accuracy of their results."""
+    providers: tuple[str, ...] = ()
+    """Behaviour of each provider that traces one slot again under masks, as a spot check."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -215,6 +223,16 @@ class Scenario:
     """Days of history that are read as far as the profiles have them, if `season_days` is less."""
     argument: str | None = field(default=None, compare=False)
     """The path that names it in a command; empty for the built-in day, and None if it has none."""
+    consensus: ConsensusPolicy = DEFAULT_CONSENSUS
+    misconduct: tuple[Misconduct, ...] = ()
+    has_parent_chain: bool = False
+    """Whether a run anchors its blocks on a parent chain of its own."""
+
+    def list_offenders(self, offence: Offence, day_number: int) -> set[str]:
+        """Return the members that commit an offence on a day of the run; the first day is 0."""
+        day = self.first_day + timedelta(days=day_number)
+        rows = (row for row in self.misconduct if row.first_day <= day <= row.last_day)
+        return {name for row in rows if row.offence is offence for name in row.members}
 
     @property
     def own_tariffs(self) -> tuple[Tariff, ...]:

@@ -15,6 +15,8 @@ from gridpact.core.codec import Hash, Int64, Name, Natural, PositiveQuantity, Wi
 SUBSTATIONS_MAX = 32
 """Maximum number of substations in one job, chosen to fit an envelope with a margin."""
 PROVIDERS_MAX = 16
+PROVIDER_BEHAVIOURS = ("honest", "zeros", "scaled", "single", "silent")
+"""The behaviours of simulated providers; `lab.faulty_providers` has all but the first."""
 
 Digest = Annotated[bytes, Meta(max_length=32)]
 """A SHA-256 digest, or empty while there is none."""

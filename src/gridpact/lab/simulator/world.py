@@ -31,6 +31,7 @@ from gridpact.consensus.state_machine import (
     SetTimer,
     TimerFired,
 )
+from gridpact.core.units import INT64_MAX
 from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.network import Link, NetworkPlan
@@ -144,6 +145,11 @@ class World:
             elif first is host.replica:
                 self._finish_write(host)
         self.now_us = until_us
+
+    @property
+    def next_event_us(self) -> int:
+        """The time of the next event, or the largest 64-bit integer if there is none."""
+        return self._heap[0][0] if self._heap else INT64_MAX
 
     def at(self, at_us: int, call: Callable[[Any], None], argument: object = None) -> None:
         """Schedule `call(argument)` for the given time."""

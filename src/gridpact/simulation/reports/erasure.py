@@ -50,7 +50,10 @@ def _compile_id_pattern(participant: str) -> re.Pattern[str]:
 def _match_rows(participant: str) -> pl.Expr:
     """Return the condition that a row of a table names a participant."""
     texts = pl.col(pl.String, pl.Categorical, pl.Enum).exclude(_KEYWORD_COLUMNS)
-    return pl.any_horizontal(pl.lit(value=False), texts.cast(pl.String).eq_missing(participant))
+    is_named = texts.cast(pl.String).eq_missing(participant)
+    # The table of consensus rounds can list several replaced leaders in one cell.
+    is_listed = pl.col("^replaced$").cast(pl.String).str.split(" ").list.contains(participant)
+    return pl.any_horizontal(pl.lit(value=False), is_named, is_listed.fill_null(value=False))
 
 
 def file_names(path: Path, participant: str) -> bool:

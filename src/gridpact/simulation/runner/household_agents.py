@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import FeePayer
+from gridpact.core.model.consensus_policy import Offence
 from gridpact.core.model.device_series import HomeSeries
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.simulation.runner.baseline import simulate_baseline
@@ -49,6 +50,8 @@ class HouseholdAgents:
         """Expected net energy of each member in the slot being traded, kept until delivery."""
         self._today = range(0)
         """Slot indices of the day being traded."""
+        self._defaulters: list[int] = []
+        """Rows of the members that break their contracts today."""
 
     @staticmethod
     def prepare() -> None:
@@ -72,6 +75,10 @@ class HouseholdAgents:
         """Forecast the day and let every home plan it."""
         self._today = range(first, end)
         self._population.begin_day(first, end)
+        if self._scenario.misconduct:
+            day = self._profiles.days.index((first, end))
+            defaulters = self._scenario.list_offenders(Offence.DEFAULT, day)
+            self._defaulters = [row for name, row in self._rows.items() if name in defaulters]
 
     def deliver_offline(self, index: int) -> PhysicalFlows:
         """Let every home follow its plan in a slot in which it does not trade."""
@@ -80,6 +87,13 @@ class HouseholdAgents:
     def allow_feed_in(self, index: int, exempt_wh: Sequence[int]) -> None:
         """Let each member feed in this much of its curtailed sales when a slot is delivered."""
         self._population.exempt_wh[:, index] = exempt_wh
+
+    def _overstate_wh(self, energy_wh: Sequence[int]) -> list[int]:
+        """Return the energy that each member promises, which is twice as much if it defaults."""
+        promised_wh = list(energy_wh)
+        for row in self._defaulters:
+            promised_wh[row] *= 2
+        return promised_wh
 
     def _get_suppliers(self, index: int) -> SupplierPrices | None:
         """Return the members' prices in a slot, or None if all have the scenario's tariff."""

@@ -22,7 +22,8 @@ from gridpact.node.client.submitter import (
     TransactionRequest,
 )
 from gridpact.node.rpc.direct_reads import DirectReadEngine
-from gridpact.simulation.runner.rejected_orders import RejectedOrders
+from gridpact.simulation.runner.rejected_orders import LATE, RejectedOrders
+from gridpact.simulation.runner.simulated_voters import SimulatedVoters
 from gridpact.simulation.runner.trade_log import TradeLog
 
 Signed = TransactionRequest | tuple[bytes, bytes]
@@ -32,14 +33,14 @@ OnOutcome = Callable[[SubmissionOutcome], None]
 # Nonces order only one sender's transactions. A validator forwards up to 256 in one message, which
 # is lost or repeated as a whole, so a phase change at its end cannot overtake the others.
 HELD_MAX = 250
-_OVERTAKEN = {Verdict.GATE_CLOSED, Verdict.NOT_CALLED, Verdict.NOT_REVEALING}
 
 
 class SolverJobError(GridpactError):
     """The operator's solver failed, or the ledger rejected its result."""
 
 
-def _require_accepted(verdict: Verdict) -> None:
+def require_accepted(verdict: Verdict) -> None:
+    """Raise InvariantError if the ledger has rejected a transaction of the simulation."""
     message = f"the ledger rejected a transaction of the simulation: {verdict.name}"
     invariant(verdict == Verdict.ACCEPTED, message)
 
@@ -65,6 +66,8 @@ class Outbox(Submitter):
         self.joins_phases = False
         """Whether `hold` delays transactions, so that reads miss them until they are sent."""
         self._held: list[tuple[TransactionRequest, OnOutcome]] = []
+        self.voters: SimulatedVoters | None = None
+        """Members that commit each submission before the engine executes it."""
         self.solver_homes: dict[str, Path] = {}
         """The validators' folders by name, if they run the solver instead of the operator."""
         self.advance: Callable[[Slot, Phase], Awaitable[None]]
@@ -111,12 +114,13 @@ class Outbox(Submitter):
         self, transactions: Iterable[TransactionRequest], on_outcome: OnOutcome | None = None
     ) -> None:
         """Hold transactions back for the next submission or `advance`, if phases are joined."""
-        on_outcome = on_outcome or (lambda outcome: _require_accepted(outcome.verdict))
+        on_outcome = on_outcome or (lambda outcome: require_accepted(outcome.verdict))
         held = [(transaction, on_outcome) for transaction in transactions]
-        if len(self._held) + len(held) > HELD_MAX:
+        is_limited = self.voters is None  # Simulated voters forward nothing.
+        if is_limited and len(self._held) + len(held) > HELD_MAX:
             await self.flush()
         self._held += held
-        if not self.joins_phases or len(held) > HELD_MAX:
+        if not self.joins_phases or (is_limited and len(held) > HELD_MAX):
             await self.flush()
 
     async def flush(self) -> None:
@@ -149,14 +153,25 @@ class Outbox(Submitter):
         for transaction, (verdict, nonce) in zip(written, outcomes, strict=True):
             if uses_nonce(verdict):  # Callers may also sign with the wallet itself.
                 self.wallet.resume(transaction.author.party, nonce)
-            if verdict != Verdict.ACCEPTED:
+            # Simulated voters report their late orders as a whole.
+            if verdict != Verdict.ACCEPTED and not (self.voters and verdict in LATE):
                 self.rejected.count(transaction.author.party, transaction.kind, verdict)
         self._record([outcome.verdict for outcome in outcomes])
         for (_, on_outcome), outcome in zip(held, outcomes, strict=False):
-            is_late = self.joins_phases and outcome.verdict in _OVERTAKEN
+            is_late = self.joins_phases and not self.voters and outcome.verdict in LATE
             invariant(not is_late, "a phase change has overtaken an order of the simulation")
             on_outcome(outcome)
         return outcomes[len(held) :]
+
+    async def transmit(
+        self,
+        signed: Iterable[tuple[bytes, bytes]],
+        fill_gaps: Callable[[Sequence[Verdict]], Iterable[tuple[bytes, bytes]]] = lambda _: (),
+    ) -> list[Verdict]:
+        """Submit envelopes, through the simulated voters if there are any."""
+        if self.voters is not None and (signed := list(signed)):
+            return await self.voters.commit(signed, super().transmit)
+        return await super().transmit(signed, fill_gaps)
 
     def note_foreign_write(self) -> None:
         """Make later reads include what a validator has submitted itself, past this outbox."""
@@ -187,4 +202,4 @@ class Outbox(Submitter):
     async def submit_checked(self, transactions: Iterable[Signed]) -> None:
         """Submit transactions and raise InvariantError if any is rejected."""
         for verdict in await self.send(transactions):
-            _require_accepted(verdict)
+            require_accepted(verdict)

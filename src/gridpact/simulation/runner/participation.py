@@ -15,14 +15,15 @@ from gridpact.ledger.scores.participation import ReportParticipation, acknowledg
 if TYPE_CHECKING:
     from gridpact.node.rpc import RemoteEngine
     from gridpact.simulation.runner.outbox import Outbox
+    from gridpact.simulation.runner.simulated_voters import SimulatedVoters
 
 
-async def report_participation(validators: RemoteEngine, outbox: Outbox) -> None:
+async def report_participation(validators: RemoteEngine | SimulatedVoters, outbox: Outbox) -> None:
     """Report the validators that took part in the last commit of the round that just ended.
 
     Nothing is submitted if the validators provide no acknowledgements.
     """
-    (participation,) = await validators.values([participation_key(outbox.market)])
+    (participation,) = await outbox.engine.values([participation_key(outbox.market)])
     if not isinstance(participation, Participation):
         return
     quorum = await validators.acknowledged(outbox.market, participation.number)

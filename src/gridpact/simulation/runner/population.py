@@ -3,6 +3,7 @@
 Rows are members in scenario order and columns are traded slots. Net energy is positive for export.
 """
 
+from collections.abc import Mapping
 from functools import cache, partial
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -312,14 +313,19 @@ class Population:
         return (None, 0) if home is None else (home.home.battery, home.stored_uwh // 10**6)
 
     def deliver(
-        self, index: int, expected_wh: Energies, positions: Positions | None = None
+        self,
+        index: int,
+        expected_wh: Energies,
+        positions: Positions | None = None,
+        caps_wh: Mapping[int, int] | None = None,
     ) -> PhysicalFlows:
         """Simulate the physical delivery of a slot.
 
         A curtailed seller reduces its feed-in by the curtailed energy: its battery absorbs as much
         as it can and the remaining PV output is spilled, except for `exempt_wh`. A curtailed buyer
         still draws its full demand. An unmatched order changes no plan that was priced at the
-        grid's tariffs. Without positions, nobody has traded.
+        grid's tariffs. Without positions, nobody has traded. The rows in `caps_wh` spill the PV
+        output that would take their feed-in above their cap.
         """
         column = self._profiles.history + index
         pv_wh, base_load_wh = self._profiles.pv_wh[:, column], self._profiles.load_wh[:, column]
@@ -351,6 +357,11 @@ class Population:
             over_wh = np.where(ordered_wh > 0, np.maximum(0, over_wh), 0)
             net_wh -= over_wh
             spilled_wh += over_wh
+        for row, cap_wh in (caps_wh or {}).items():
+            withheld_wh = max(0, min(net_wh[row] - cap_wh, pv_wh[row] - spilled_wh[row]))
+            net_wh[row] -= withheld_wh
+            spilled_wh[row] += withheld_wh
+            self._is_influenced[row] = True
         charged_wh, discharged_wh, left_uwh = batteries.tolist()
         return PhysicalFlows(
             net_wh.tolist(),

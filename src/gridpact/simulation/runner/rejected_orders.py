@@ -26,6 +26,10 @@ _NOUNS = {
     Kind.GOODS_ORDER: "certificate or allowance order",
 }
 """The transactions with which members trade. A rejected contract ends the run instead."""
+GATED = _NOUNS.keys() - {Kind.GOODS_ORDER} | {Kind.CONTRACT}
+"""The transactions that must arrive before a gate closes."""
+LATE = {Verdict.GATE_CLOSED, Verdict.NOT_CALLED, Verdict.NOT_REVEALING}
+"""The result codes of those that arrive afterwards."""
 _CAUSES = {
     Verdict.BID_WRONG: "a price or energy was out of range; `gridpact validate` names the setting",
     Verdict.BEYOND_DEVICES: "the energy was outside its registered power limits",

@@ -55,6 +55,7 @@ from gridpact.simulation.runner.genesis import billing_day
 from gridpact.simulation.runner.grid_charges import compute_charges, count_bought_wh
 from gridpact.simulation.runner.market_agents import PairedEnergy
 from gridpact.simulation.runner.origins import Origins
+from gridpact.simulation.runner.scores import apply_simulated_votes
 from gridpact.simulation.runner.stored_results import RunLedger
 from gridpact.simulation.runner.trader import DayTrader
 from gridpact.simulation.scenario.series_tables import list_series_warnings
@@ -101,8 +102,13 @@ class ResultBuilder:
         # The ledger counts an untraced slot as zero, so an overloaded grid would owe the least.
         has_allowances = trader.allowances is not None and carbon is not None and carbon.is_complete
         cycles, statements = read_allowance_results(self.store) if has_allowances else ((), ())
-        ineffective = list_ineffective_settings(self.scenario, self.engine, self.validators)
-        scores = trader.scores
+        scores, consensus = trader.scores, None
+        if (voters := trader.outbox.voters) is None:
+            ineffective = list_ineffective_settings(self.scenario, self.engine, self.validators)
+        else:
+            ineffective = [*voters.list_warnings(), *list_ineffective_settings(self.scenario)]
+            consensus = voters.build_result()
+            scores = apply_simulated_votes(scores, consensus)
         if not ENGINES[self.engine].weighted:  # The ledger's weights never reached the engine.
             scores = [replace(day, weights={}) for day in scores]
         result = RunResult(
@@ -147,6 +153,7 @@ class ResultBuilder:
             ),
             netting_nano=baseline.netting_nano,
             energy_changes=baseline.energy_changes,
+            consensus=consensus,
         )
         netting = describe_netting(baseline.netting_nano, self.scenario.currency)
         remarks = (netting, *list_idle_settings(result), *result.remarks)

@@ -27,6 +27,7 @@ from gridpact.simulation.runner.carbon_checks import TRACER_MODULE, CarbonCheckR
 from gridpact.simulation.runner.genesis import genesis_of
 from gridpact.simulation.runner.market_agents import MarketAgents
 from gridpact.simulation.runner.result_builder import ResultBuilder
+from gridpact.simulation.runner.simulated_voters import SimulatedVoters
 from gridpact.simulation.runner.stored_results import RunLedger, StoredRun
 from gridpact.simulation.runner.trade_log import TradeLog
 from gridpact.simulation.runner.trader import DayTrader, Progress
@@ -37,7 +38,7 @@ _log = get_logger(__name__)
 
 
 @starts_a_loop
-def run_scenario(
+def run_scenario(  # noqa: PLR0913 - all but the first two are optional
     scenario: Scenario,
     folder: Path,
     progress: Progress | None = None,
@@ -47,6 +48,7 @@ def run_scenario(
     trade_log: TradeLog | None = None,
     players: Callable[..., MarketAgents] | None = None,
     keeps_series: bool = True,
+    voters: SimulatedVoters | None = None,
 ) -> RunResult:
     """Trade all days of a scenario on a new ledger.
 
@@ -59,6 +61,7 @@ def run_scenario(
         trade_log: receives all orders and trades.
         players: builds the simulated members; by default those of the scenario's market.
         keeps_series: whether to record the homes' devices in every slot.
+        voters: members that commit each submission before the embedded engine executes it.
 
     Raises:
         InputError: the scenario's data are invalid, or the folder already holds a ledger.
@@ -75,6 +78,9 @@ def run_scenario(
     if validators is None or not ENGINES[engine].network:
         # Every engine gets the same genesis file, so that all reach the same market root.
         validators = VALIDATORS if scenario.voting != DELEGATED else ELECTED_MIN + 1
+    if voters is not None and scenario.participation_permille:
+        validators = len(voters.candidates)  # The ledger credits only its own validators.
+    make_trader = partial(DayTrader, players=players, keeps_series=keeps_series, voters=voters)
     with using_rule(scenario.rule):
         trader, slots, execution_s = asyncio.run(
             _trade(
@@ -84,7 +90,7 @@ def run_scenario(
                 folder,
                 progress,
                 validators,
-                make_trader=partial(DayTrader, players=players, keeps_series=keeps_series),
+                make_trader=make_trader,
                 log=trade_log,
             )
         )

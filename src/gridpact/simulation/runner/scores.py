@@ -1,8 +1,10 @@
 """Reading of members' scores and of the delegates from the ledger, for a run's result."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 from gridpact.core.model import Party, Role, RoundScores, Scenario
+from gridpact.core.model.consensus_rounds import ConsensusRun
 from gridpact.ledger.rules.keys import VOTING, VotingWeights, composite_key, party_key, score_key
 from gridpact.ledger.scores.voting import DELEGATED
 from gridpact.ledger.settlement.composite_score import CompositeParts, composite_micro
@@ -40,6 +42,19 @@ async def read_scores(
         reputation_micro={name: own.reputation_micro for name, own in composite.items()},
         amount_micro={name: own.amount_micro for name, own in composite.items()},
     )
+
+
+def apply_simulated_votes(scores: Sequence[RoundScores], run: ConsensusRun) -> list[RoundScores]:
+    """Replace the ledger's own weights and delegates by those with which the members voted."""
+    following = (*run.days[1:], run.next_election)
+    return [
+        replace(
+            own,
+            weights=after.weights if run.score else {},
+            delegates=tuple(sorted(day.weights)) if run.elects else (),
+        )
+        for own, day, after in zip(scores, run.days, following, strict=False)
+    ]
 
 
 async def _read_weights(engine: EnginePort) -> dict[str, int]:

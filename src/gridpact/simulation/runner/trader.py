@@ -66,6 +66,7 @@ from gridpact.simulation.runner.outbox import Outbox
 from gridpact.simulation.runner.own_prices import list_own_prices
 from gridpact.simulation.runner.participation import report_participation
 from gridpact.simulation.runner.scores import read_delegates, read_scores
+from gridpact.simulation.runner.simulated_voters import SimulatedVoters
 from gridpact.simulation.scenario import prices_of
 from gridpact.simulation.scenario.own_tariffs import price_members
 from gridpact.simulation.scenario.sources import list_sources
@@ -101,6 +102,7 @@ class DayTrader:
         clock: paces gate closures and the ends of slots and days.
         players: builds the simulated members; by default those of the scenario's market.
         keeps_series: whether `home_series` records the homes' flows in every slot.
+        voters: members that commit each submission before the engine executes it.
     """
 
     def __init__(
@@ -113,11 +115,13 @@ class DayTrader:
         players: Callable[..., MarketAgents] | None = None,
         *,
         keeps_series: bool = False,
+        voters: SimulatedVoters | None = None,
     ) -> None:
         self.scenario, self.profiles, self.clock = scenario, profiles, clock
         self.sources = list_sources(scenario, profiles.sources)
         """The input files, hashed at the start because they may be edited during a long run."""
         self.outbox = Outbox(engine, wallet, scenario.market_id)
+        self.outbox.voters = voters
         self.prices = prices_of(scenario, profiles)
         self._own_prices = price_members(scenario, profiles)
         members = players or load(MARKETS[scenario.mechanism].playing)
@@ -174,15 +178,22 @@ class DayTrader:
         Returns:
             The result of each slot, in time order.
         """
+        if self.outbox.voters is not None:
+            await self.outbox.voters.begin(self.outbox.engine)
         if self.resume_index is None:
             await self._register()
             engine = self.outbox.engine
             if isinstance(engine, RemoteEngine) and self.clock is BATCH:
                 # CometBFT gossips transactions one by one, and promises no order between senders.
                 self.outbox.joins_phases = (await engine.status()).engine in REPLICA_ENGINES
+            elif self.outbox.voters is not None:
+                # The wallet knows the nonces of held transactions, which the ledger has not seen.
+                self.outbox.joins_phases = self.outbox.trusts_wallet = True
         results: list[SlotResult] = []
         for day in range(len(self.profiles.days)):
             results.extend(await self._day(day, progress))
+            if self.outbox.voters is not None:
+                await self.outbox.voters.end_day()
         return results
 
     async def open_day(self, number: int) -> None:
@@ -293,8 +304,11 @@ class DayTrader:
             with self._allow_repeats(first):
                 await self.outbox.submit_checked([*self.certificates.readings(first), *ceilings])
         await self.duties.advance(slots[-1], Phase.FINAL)
-        if self.scenario.participation_permille and isinstance(self.outbox.engine, RemoteEngine):
-            await report_participation(self.outbox.engine, self.outbox)
+        if self.scenario.participation_permille:
+            if isinstance(self.outbox.engine, RemoteEngine):
+                await report_participation(self.outbox.engine, self.outbox)
+            elif self.outbox.voters is not None:
+                await report_participation(self.outbox.voters, self.outbox)
         if self.carbon is not None:
             with self._allow_repeats(first):
                 await self.carbon.confirm(self.outbox.engine)

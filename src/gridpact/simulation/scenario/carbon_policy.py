@@ -3,8 +3,9 @@
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from gridpact.core.errors import InputError
+from gridpact.core.errors import InputError, shown
 from gridpact.core.model import CarbonPolicy, CarbonRules
+from gridpact.core.model.trace_jobs import PROVIDER_BEHAVIOURS, PROVIDERS_MAX
 from gridpact.core.units import MG_PER_KWH_MAX
 from gridpact.energy.carbon.io.intensity_series import IntensitySeries, read_intensity_series
 from gridpact.energy.tables.calendar import midnight_s
@@ -24,7 +25,7 @@ def read_carbon(
     table: TableReader, folder: Path, *, has_network: bool, run: RunDays
 ) -> CarbonPolicy | None:
     """Read the [carbon] table, resolving files relative to `folder`; None if it is empty."""
-    given = {key for key in (*KEYS, "validator_checks") if table.has(key)}
+    given = {key for key in (*KEYS, "validator_checks", "providers") if table.has(key)}
     if not given:
         table.finish()
         return None
@@ -47,8 +48,17 @@ def read_carbon(
         "supplier_mg_per_kwh", 0, MG_PER_KWH_MAX, default=constant, remedy=REMEDY
     )
     checks = table.boolean("validator_checks", default=True)
+    providers = _read_providers(table)
     table.finish()
-    return CarbonPolicy(CarbonRules(generation, supplier), constant or 0, file, checks)
+    return CarbonPolicy(CarbonRules(generation, supplier), constant or 0, file, checks, providers)
+
+
+def _read_providers(table: TableReader) -> tuple[str, ...]:
+    allowed = f"a list of up to {PROVIDERS_MAX} of {', '.join(PROVIDER_BEHAVIOURS)}"
+    providers = table.text("providers", allowed, default="", joined="\n").splitlines()
+    if len(providers) > PROVIDERS_MAX or not set(providers) <= set(PROVIDER_BEHAVIOURS):
+        table.problem("providers", f"{shown(providers)} is not allowed; allowed: {allowed}")
+    return tuple(providers)
 
 
 def import_mg_per_kwh(

@@ -34,6 +34,7 @@ from gridpact.simulation.scenario.allowance_policy import read_allowances
 from gridpact.simulation.scenario.carbon_policy import read_carbon
 from gridpact.simulation.scenario.certificate_policy import read_certificates
 from gridpact.simulation.scenario.connections import DataSources, read_network
+from gridpact.simulation.scenario.consensus_tables import read_consensus, read_misconduct
 from gridpact.simulation.scenario.grid_terms import read_grid_charges, read_import_limits
 from gridpact.simulation.scenario.heating_tables import read_weather
 from gridpact.simulation.scenario.homes import RunDays
@@ -62,8 +63,14 @@ SLOT_LENGTH_MIN_S = 60
 ORDERS_PER_SLOT_MAX = 100
 SEALED_DEPOSIT_MAX_MICRO = 10**12
 """Maximum deposit per sealed order: a million units of currency."""
-BUILTIN = ("rural-day", "rural-day-v1")
-"""Scenarios that ship with the package."""
+BUILTIN = {
+    "rural-day": "data/scenarios/rural-day.toml",
+    "rural-day-v1": "data/scenarios/rural-day-v1.toml",
+    "five-papers": "data/scenarios/five-papers.toml",
+    "xiong23": "papers/xiong23/scenario.toml",
+    "wang24": "papers/wang24/scenario.toml",
+}
+"""The scenarios that ship with the package, and their files in it."""
 TIES = {"pro_rata": TieRule.PRO_RATA, "time": TieRule.TIME}
 VOTING = {name: name for name in ("fixed", "scores", "delegates")}
 FEE_PAYERS = {
@@ -83,10 +90,11 @@ DATA_ROOTS = frozenset(
 
 
 def scenario_file(path: str | Path) -> Path:
-    """Return the scenario file for a path that names either the file or its folder."""
+    """Return the file of a scenario that is named by its file, its folder or a built-in name."""
     path = Path(path)
     try:
-        return path / "scenario.toml" if path.is_dir() else path
+        file = path / "scenario.toml" if path.is_dir() else path
+        return _locate_builtin(str(path)) if str(path) in BUILTIN and not file.exists() else file
     except OSError:  # Reading the file will report the error.
         return path
 
@@ -123,9 +131,11 @@ def builtin_scenario(name: str = "rural-day") -> Scenario:
     if name not in BUILTIN:
         message = f"{shown(name)} is not a built-in scenario; allowed: {', '.join(BUILTIN)}"
         raise InputError([Problem("scenario", message)])
-    file = resources.files("gridpact").joinpath("data", "scenarios", f"{name}.toml")
-    with resources.as_file(file) as path:
-        return load_scenario(path)
+    return load_scenario(_locate_builtin(name))
+
+
+def _locate_builtin(name: str) -> Path:
+    return Path(str(resources.files("gridpact"))) / BUILTIN[name]
 
 
 class ValidationResult(NamedTuple):
@@ -240,6 +250,8 @@ def _read(
     )
     is_like_real = version > 1 and forecasting is Forecasting.BACKTESTED
     has_season = top.table("agents").has("season_days")
+    voting = market.choice("voting", VOTING, default="fixed")
+    anchoring = top.table("anchoring")
     scenario = Scenario(
         version=version,
         name=top.name("name"),
@@ -275,15 +287,18 @@ def _read(
         mechanism=mechanism,
         settings=settings.market(market, top.table("agents")),
         scores=market.boolean("scores", default=False),
-        voting=market.choice("voting", VOTING, default="fixed"),
+        voting=voting,
         participation_permille=market.integer(
             "participation_permille", 0, PARTICIPATION_MAX, default=0
         ),
         tolerance_permille=_read_tolerance(market, version, scored=settings.scored),
         history_days=USED_DAYS if is_like_real and not has_season else 0,
+        consensus=read_consensus(top.table("consensus"), elects=voting == DELEGATED),
+        misconduct=tuple(read_misconduct(row, members) for row in top.tables("misconduct")),
+        has_parent_chain=anchoring.boolean("parent", default=False),
     )
     refuse_keys_of_others(market)
-    for table in (network, market, top):
+    for table in (network, market, anchoring, top):
         table.finish()
     problems = [] if findings.problems else check_market(scenario)
     if of_grid and findings.roots.isdisjoint(DATA_ROOTS):

@@ -5,13 +5,14 @@ scenarios that `--market` or Python code moved to another market. Released scena
 running, so each row gives a warning and no error. A setting at its default gives none.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.model import FeePayer, Forecasting, Quoting, Settlement, TieRule
 from gridpact.core.model.assets import Planning
+from gridpact.core.model.consensus_policy import ConsensusPolicy, Offence
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.model.grid_terms import list_controllable_w
 from gridpact.core.model.scenario import CertificatePolicy
@@ -31,7 +32,6 @@ from gridpact.simulation.scenario.profiles import has_planners
 if TYPE_CHECKING:
     from gridpact.core.model import AgentPolicy, HomePattern, Member, RunResult, Scenario
     from gridpact.core.model.assets import Battery
-    from gridpact.core.model.consensus_rounds import ConsensusRun
 
 REJECTED = " rejected because "
 MISSED_TARGET = " missed its final charge "
@@ -49,6 +49,7 @@ _MISSING = {
     Feature.HOME_PLANS: "plans batteries by its own, simpler model",
     Feature.NET_METERS: "always meters a plant separately",
     Feature.LOCAL_PRICES: "has no local price per slot that households could learn",
+    Feature.DEFAULTS: "has no simulated members that break their contracts",
 }
 """Reason for a warning, by the feature that a market lacks."""
 
@@ -152,6 +153,15 @@ def _engine_ignores_participation(setup: _Setup) -> str:
     return f"only {able} report which validators took part, and the engine is {setup.engine}"
 
 
+def _lacks_simulated_voters(setup: _Setup) -> str:
+    return "" if setup.engine is None else "members vote only in a run with a profile"
+
+
+def _has_rules_for_voters(scenario: Scenario) -> bool:
+    named = scenario.consensus
+    return named != ConsensusPolicy(named.engine, named.profile, named.validators)
+
+
 def _ignores_forecasts(setup: _Setup) -> str:
     if (
         setup.scenario.mechanism == "sharing"
@@ -210,6 +220,22 @@ SETTINGS = (
         lambda s: s.participation_permille,
         (_engine_ignores_participation,),
         " rewards nobody: ",
+    ),
+    _Row("consensus", _has_rules_for_voters, (_lacks_simulated_voters,)),
+    _Row(
+        "misconduct of voters",
+        lambda s: any(row.offence is not Offence.DEFAULT for row in s.misconduct),
+        (_lacks_simulated_voters,),
+    ),
+    _Row(
+        'misconduct "default"',
+        lambda s: any(row.offence is Offence.DEFAULT for row in s.misconduct),
+        (_needs(Feature.DEFAULTS),),
+    ),
+    _Row(
+        "anchoring.parent",
+        lambda s: s.has_parent_chain,
+        (lambda setup: "the memory engine keeps no blocks" if setup.engine == "memory" else "",),
     ),
     _Row(
         "market.scores",
@@ -408,8 +434,8 @@ def list_ineffective_settings(
 ) -> list[str]:
     """Return a warning for each setting that will have no effect, with the key and the reason.
 
-    Without an engine, only the settings that no engine would use are listed. Warnings about
-    implausible values follow.
+    Without an engine, only the settings that no engine would use are listed; simulated voters add
+    their own warnings. Those about implausible values follow.
     """
     setup = _Setup(scenario, engine, validators)
     warnings: dict[str, str] = {}
@@ -419,22 +445,6 @@ def list_ineffective_settings(
             if reason := next(filter(None, reasons), ""):
                 warnings[row.key] = f"{row.key}{row.consequence}{reason}"
     return [*warnings.values(), *list_implausible_values(scenario)]
-
-
-def adapt_to_replay(remarks: Iterable[str], replay: ConsensusRun) -> tuple[str, ...]:
-    """Return an embedded run's remarks as they hold once its members vote in a simulation."""
-    key = "market.participation_permille"
-    unrewarded = f"{key} rewards nobody: only real validators report who took part, not a replay"
-    kept = tuple(
-        unrewarded if remark.startswith(f"{key} ") else remark
-        for remark in remarks
-        if not remark.startswith("market.voting ")
-    )
-    if ENGINES[replay.protocol].named_after_scores and not replay.has_scores:
-        needed = DELEGATED if replay.protocol == "score-dpos" else BY_SCORE
-        reason = f'{replay.protocol} needs "{needed}", two days, and members that earn scores'
-        return (f"market.voting{NO_EFFECT}all votes count equally, because {reason}", *kept)
-    return kept
 
 
 def is_about_setting(warn: str) -> bool:

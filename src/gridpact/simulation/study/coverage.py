@@ -25,7 +25,7 @@ balance, escrow and sum of bills is a small multiple of these, so that nothing o
 COVERED_FIELDS: dict[type, str] = {
     Scenario: "name seed currency time_zone first_day days slot_length_s market_id tie "
     "orders_per_slot network tariff profiles members forecasting metering settlement fee_payer "
-    "grid_charges import_limits history_days argument "
+    "grid_charges import_limits history_days argument consensus has_parent_chain "
     "gates carbon weather mechanism version tolerance_permille",
     Member: "group "
     "participant_id bus load_column pv_column load_nominal_w pv_nominal_w account agent "
@@ -36,7 +36,7 @@ COVERED_FIELDS: dict[type, str] = {
     "series",
     MeteringPolicy: "late_permille",
     NetworkPolicy: "reference folder rule limits power_factor_permille routing",
-    CarbonPolicy: "rules import_mg_per_kwh imports validator_checks",
+    CarbonPolicy: "rules import_mg_per_kwh imports validator_checks providers",
 }
 """The fields that the array path honours. Any other field must have its default, so that a new
 scenario key cannot be ignored. Homes and profiles are not inspected, because both paths hand them

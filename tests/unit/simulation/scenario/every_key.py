@@ -293,7 +293,20 @@ retail = 0.3
 feed_in = 0.1
 window = [{days = "all", from = "17:00", to = "20:00", retail = 0.4, feed_in = 0.2}]
 """ + SERIES.partition("[tariff.network_fee")[0].replace("[tariff", "[participant.tariff")
+VOTERS = """
+[consensus]
+engine = "sdbft"
+profile = "paper"
+validators = 4
+score = "xiong23"
+[[misconduct]]
+members = ["home-1"]
+does = "offline"
+from = 2024-06-02
+to = 2024-06-02
+"""
 SCENARIOS = {
+    "voters": HEAD + SIMBENCH + POPULATION + VOTERS,
     "own tariff": HEAD.replace("version = 1", "version = 2") + LONG + SIMPLE_HOME + OWN_TARIFF,
     "devices": HEAD + LONG + SIMPLE_HOME + DEVICES,
     "constant weather": HEAD + LONG + SIMPLE_HOME + "[weather]\ntemperature_c = 0\n",

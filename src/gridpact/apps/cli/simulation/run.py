@@ -28,8 +28,9 @@ def run(
     scenario: Annotated[
         Path | None,
         typer.Argument(
-            help="Scenario file (TOML) or its folder, or a microgrid day (a JSON file, aeps22 or "
-            "rural-quarters). Default: the built-in day."
+            help="Scenario file (TOML) or its folder, a built-in scenario (five-papers, xiong23, "
+            "wang24 or cesdt23), or a microgrid day (a JSON file, aeps22 or rural-quarters). "
+            "Default: the built-in day."
         ),
     ] = None,
     out: Annotated[
@@ -43,8 +44,12 @@ def run(
         int | None, typer.Option(help="Random seed. Default: set by the scenario.")
     ] = None,
     engine: Annotated[
-        str, typer.Option(help=f"Consensus engine that orders transactions: {', '.join(ENGINES)}.")
-    ] = "embedded",
+        str | None,
+        typer.Option(
+            help=f"Consensus engine that orders transactions: {', '.join(ENGINES)}. Default: set "
+            "by the scenario, or else embedded."
+        ),
+    ] = None,
     validators: Annotated[
         int | None,
         typer.Option(
@@ -56,7 +61,8 @@ def run(
         str | None,
         typer.Option(
             help="Start no validators, but let the members commit the run on a simulated network, "
-            "with the engine's protocol as in its paper or as we hardened it: paper, hardened."
+            "with the engine's protocol as in its paper or as we hardened it: paper, hardened or "
+            "none. Default: set by the scenario."
         ),
     ] = None,
     market: Annotated[
@@ -86,6 +92,7 @@ def run(
     """
     started = time.perf_counter()
     from gridpact.apps.api import choose_scenario
+    from gridpact.apps.api.engines import check_engine_name, choose_engine
     from gridpact.apps.api.run_folder import run_into_folder
 
     chosen = choose_scenario(
@@ -95,25 +102,22 @@ def run(
         market=market,
         certificates=certificates,
         prefix="--",
-        problems=_check_engine(engine, validators, profile),
+        problems=check_engine_name(engine, profile, "--"),
     )
+    choice = choose_engine(chosen, engine, validators, profile, "--")
+    # Python ignores the number on other engines, so that a loop over engines can pass one value.
+    if choice.engine not in NETWORK_ENGINES and validators not in {None, 1}:
+        message = f"{validators} is not in 1..1 for {choice.engine}"
+        raise InputError([Problem("--validators", message)])
     target = _choose_folder(out, chosen.name, replace)
     # A sweep runs no consensus, so it cannot replace a run on a network engine.
-    if scenario is not None and engine not in NETWORK_ENGINES and not as_json:
+    if scenario is not None and choice.engine not in NETWORK_ENGINES and not as_json:
         _suggest_sweep(scenario, chosen, {"days": days, "market": market})
     with (
         trading_display(chosen, quiet=as_json) as progress,
         announce_compilation(quiet=as_json),
     ):
-        result, summary = run_into_folder(
-            chosen,
-            target,
-            progress,
-            started=started,
-            engine=engine,
-            validators=validators,
-            profile=profile,
-        )
+        result, summary = run_into_folder(chosen, target, progress, started=started, choice=choice)
     if as_json:
         print_json(summary)
         return
@@ -144,14 +148,6 @@ def _suggest_sweep(path: Path, chosen: Scenario, overrides: dict[str, int | str 
         )
 
 
-def _check_engine(engine: str, validators: int | None, profile: str | None = None) -> list[Problem]:
-    # Python ignores the number on other engines, so that a loop over engines can pass one value.
-    is_local = profile is None and engine in ENGINES and engine not in NETWORK_ENGINES
-    if is_local and validators not in {None, 1}:
-        return [Problem("--validators", f"{validators} is not in 1..1 for {engine}")]
-    return check_engine(engine, validators, "--", profile)
-
-
 def _choose_folder(out: Path | None, name: str, replace: bool) -> Path:
     """Return the output folder: a new one, an empty one, or an earlier run to replace."""
     from gridpact.apps.api.run_folder import is_run_folder
@@ -180,7 +176,7 @@ def validate(
     """
     from gridpact.simulation.scenario import check_scenario
 
-    if engine is not None and (unknown := _check_engine(engine, None)):
+    if engine is not None and (unknown := check_engine(engine, None, "--")):
         raise InputError(unknown)
     problems, remarks = check_scenario(scenario, engine)
     if as_json:

@@ -9,8 +9,11 @@ from msgspec import Meta
 from gridpact.consensus.frames import PAYLOAD_MAX
 from gridpact.consensus.votes import Digest, Number, Payload
 
-BLOCKS_MAX = 64
-"""Maximum number of blocks in one message."""
+BLOCKS_MAX = 512
+"""Maximum number of blocks in one message.
+
+A lagging delegate gets all blocks above its last commit, so this must exceed the confirmation
+depth, which is 300 among 150 delegates."""
 
 
 class Block(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):

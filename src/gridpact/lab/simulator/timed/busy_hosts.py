@@ -45,11 +45,17 @@ class BusyReplica(ByzantineReplica):
             return self._pending.popleft()
         keys, world = self._keys, self._world()
         signed, checked = keys.signed, keys.checked
-        self._pending.append(super().step(event, now_ms))
+        effects = self._honest.step(event, now_ms)
         work_us = SIGN_US * (keys.signed - signed) + CHECK_US * (keys.checked - checked)
         self._free_us = max(self._free_us, world.now_us) + work_us
-        world.at(self._free_us, lambda _: world.step(self._host, DONE))
+        if effects:
+            self._pending.append(effects)
+            world.at(self._free_us, self._release, world)
         return []
+
+    def _release(self, world: World) -> None:
+        if self._host.replica is self:  # The host may have crashed meanwhile.
+            world.step(self._host, DONE)
 
 
 def create_busy_world(

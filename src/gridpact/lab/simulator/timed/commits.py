@@ -33,7 +33,9 @@ PAPER_PROFILES: dict[str, Kind] = {
 
 def get_kind(engine: str, profile: Profile) -> Kind:
     """Return an engine's protocol in a profile that it has."""
-    return PAPER_PROFILES[engine] if profile is Profile.PAPER else cast("Kind", protocol_of(engine))
+    if profile is Profile.PAPER and engine in PAPER_PROFILES:
+        return PAPER_PROFILES[engine]
+    return cast("Kind", protocol_of(engine))
 
 
 def elect_leader(world: World, one_way_us: int) -> tuple[Host, int] | None:

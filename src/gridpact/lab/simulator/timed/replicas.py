@@ -71,7 +71,8 @@ class Keys:
 
     def sign_as(self, name: str, data: bytes) -> bytes:
         """Return the named member's signature of the data."""
-        return hashlib.blake2b(data, key=name.encode(), digest_size=SIGNATURE_BYTES).digest()
+        # BLAKE2's own key would fill a block, and so double the work for a short message.
+        return hashlib.blake2b(name.encode() + b"\0" + data, digest_size=SIGNATURE_BYTES).digest()
 
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
         """Verify a signature and count the verification."""

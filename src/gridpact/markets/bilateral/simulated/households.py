@@ -37,7 +37,9 @@ from gridpact.simulation.runner.contract_totals import contracted_trades
 from gridpact.simulation.runner.genesis import billing_day
 from gridpact.simulation.runner.household_agents import HouseholdAgents
 from gridpact.simulation.runner.market_agents import AgentResults, AgreedTrades, PhysicalFlows
+from gridpact.simulation.runner.outbox import require_accepted
 from gridpact.simulation.runner.population import Positions
+from gridpact.simulation.runner.rejected_orders import LATE
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -105,7 +107,6 @@ class BilateralAgents(HouseholdAgents):
         """Return a slot's trades; the first slot of a day signs and clears the whole day."""
         if index == self._today.start:
             await self._sign()
-            await self._outbox.advance(self._slots[index], Phase.CLEARED)
             await self._record_signed()
         self._expected_wh = self._population.orders_wh(index)
         market, start_s = self._scenario.market_id, self._slots[index].start_s
@@ -118,10 +119,20 @@ class BilateralAgents(HouseholdAgents):
         return AgreedTrades(self._expected_wh, trades)
 
     async def _sign(self) -> None:
-        """Publish the day's offers, and submit the contracts that they lead to."""
+        """Publish the day's offers, and submit the contracts that they lead to for clearing."""
         expected_wh = self._population.planned_wh(self._today.start, self._today.stop)
+        for row in self._defaulters:
+            # Members contract only a share of their forecast, which a defaulting buyer must undo.
+            doubled_wh = expected_wh[row] * 200 // self._contract_percent
+            expected_wh[row] = np.where(doubled_wh < 0, doubled_wh, expected_wh[row])
         conclude = self._negotiate if negotiates(self._scenario) else self._offer_and_accept
-        await self._outbox.submit_checked(await conclude(expected_wh))
+        contracts, first = await conclude(expected_wh), self._slots[self._today.start]
+        outcomes = await self._outbox.submit_before(contracts, first, Phase.CLEARED)
+        for contract, (verdict, _) in zip(list(self._sent), outcomes, strict=True):
+            if verdict in LATE:
+                del self._sent[contract]
+            else:
+                require_accepted(verdict)
 
     async def _offer_and_accept(self, expected_wh: IntArray) -> list[TransactionRequest]:
         """Return the contracts of members who decide as real members' agents do."""
@@ -322,7 +333,10 @@ class BilateralAgents(HouseholdAgents):
         """Execute the households' schedules, as far as the line limits allow."""
         expected_wh = self._expected_wh
         positions = Positions(expected_wh, expected_wh, self._cut_wh(cuts), self._contracted_wh)
-        return self._population.deliver(index, self._expected_wh, positions)
+        # A seller that offered more might find no further buyer, so it withholds energy instead.
+        sold_wh = {row: self._contracted_wh[row] for row in self._defaulters}
+        caps_wh = {row: energy_wh // 2 for row, energy_wh in sold_wh.items() if energy_wh > 0}
+        return self._population.deliver(index, self._expected_wh, positions, caps_wh)
 
     def outcome(self) -> AgentResults:
         """Return the contracts, the households' results and the forecast accuracy."""

@@ -75,6 +75,7 @@ class OrderBookAgents(HouseholdAgents):
         slot = self._slots[index]
         self._expected_wh = self._population.orders_wh(index)
         wanted_wh = self._strategies.choose_orders(index, self._prices[index], self._expected_wh)
+        wanted_wh = self._overstate_wh(wanted_wh)
         self._traded_wh = [0] * len(self._members)
         trades: list[Trade] = []
         for gate in range(self._orders.gates):

@@ -1,4 +1,4 @@
-"""Table of the rounds of a run's simulated consensus."""
+"""Tables of the rounds and of the voters of a run's simulated consensus."""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
@@ -8,7 +8,7 @@ from gridpact.simulation.reports.export.tables import Column, Kind, Table, field
 
 if TYPE_CHECKING:
     from gridpact.core.model import RunResult
-    from gridpact.core.model.consensus_rounds import ConsensusRound
+    from gridpact.core.model.consensus_rounds import ConsensusDay, ConsensusRound
 
 _COSTS = "messages sent_bytes commit_us everywhere_us"
 
@@ -48,17 +48,54 @@ CONSENSUS: Table[WeightedRound] = Table(
         *fields(_COSTS, of="round.commit"),
         _define_baseline_column("leader", Kind.TEXT),
         *map(_define_baseline_column, _COSTS.split()),
+        Column("replaced", Kind.TEXT, lambda row: " ".join(row.round.commit.replaced)),
+        *fields("late_orders", of="round"),
     ),
 )
 """One row per round of a [simulated protocol](../how-to/consensus-replay.md), or none.
 
 Columns:
-    block: Height of the stored block that has the round's transactions.
-    start_utc, phase: The phase change that ends the round, with its first slot. Empty if the size
-        or the end of a block does.
+    block: Height of the stored block that has the round's last transaction.
+    start_utc, phase: The phase change that ends the round, with its first slot. Empty if it
+        has none.
     leader_share_permille: The leader's share of the voting weight.
     messages, sent_bytes: All traffic until the last voter has committed, with Raft's heartbeats.
     commit_us, everywhere_us: Simulated time until the leader, and the last voter, has committed.
     baseline_leader, baseline_messages, baseline_sent_bytes, baseline_commit_us,
-        baseline_everywhere_us: The same round under the paper's baseline. Empty without one.
+        baseline_everywhere_us: The same round under the paper's baseline, without faults. Empty if
+        there is none, or if it did not repeat this round.
+    replaced: The leaders whose turn failed before this commit, separated by spaces.
+    late_orders: Orders that missed their gate, because the round was slow or its block wrong.
+"""
+
+
+class Candidate(NamedTuple):
+    """A member that could have a seat on a day."""
+
+    day: ConsensusDay
+    name: str
+
+
+def _list_candidates(result: RunResult) -> Iterator[Candidate]:
+    for day in result.consensus.days if result.consensus else ():
+        yield from (Candidate(day, standing.member) for standing in day.standings)
+
+
+VOTERS: Table[Candidate] = Table(
+    "voters",
+    _list_candidates,
+    (
+        Column("billing_day", Kind.TEXT, lambda row: row.day.day),
+        Column("participant", Kind.TEXT, lambda row: row.name),
+        Column("score_micro", Kind.WHOLE, lambda row: row.day.scores_micro.get(row.name)),
+        whole("weight", lambda row: row.day.weights.get(row.name, 0)),
+        whole("banned", lambda row: int(row.name in row.day.banned)),
+    ),
+)
+"""One row per day and candidate of a [simulated protocol](../how-to/consensus-replay.md), or none.
+
+Columns:
+    score_micro: The score at the start of the day, in millionths of a point, if one was used.
+    weight: The day's voting weight; 0 without a seat.
+    banned: 1 if the member was excluded from the election because it had been replaced, or else 0.
 """

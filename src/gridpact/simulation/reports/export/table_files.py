@@ -37,7 +37,7 @@ from gridpact.simulation.reports.export.columns import (
     SLOTS,
     VIOLATIONS,
 )
-from gridpact.simulation.reports.export.consensus_columns import CONSENSUS
+from gridpact.simulation.reports.export.consensus_columns import CONSENSUS, VOTERS
 from gridpact.simulation.reports.export.device_columns import DEVICE_SLOTS
 from gridpact.simulation.reports.export.tables import Table, frame_of, table_csv
 from gridpact.simulation.reports.names import labels_of
@@ -54,7 +54,7 @@ TABLES: tuple[Table[Any], ...] = (
     *(HOMES, DEVICE_SLOTS, SHORTFALLS),
     *(CARBON_SLOTS, CARBON_STATEMENTS, CARBON_LINES, CARBON_MIX),
     *(USES, USES_BY_HOUR, ALLOWANCE_STATEMENTS),
-    *(ORIGINS, MEMBERS, CONSENSUS),
+    *(ORIGINS, MEMBERS, CONSENSUS, VOTERS),
 )
 """Tables that a run exports. Orders are excluded because they are private to their senders."""
 

@@ -63,7 +63,7 @@ def consensus_sections(result: RunResult) -> list[Section]:
     opening = (
         f"After the run, {len(run.days[0].weights)} members committed its transactions on a "
         f"simulated network with {run.protocol}, in {PROFILES[run.profile]}. "
-        + (SCORES[run.protocol] if run.has_scores else "Their votes count equally.")
+        + (SCORES.get(run.protocol, "") if run.has_scores else "Their votes count equally.")
     )
     figures = (leaders_figure(run, labels),) if run.has_scores else ()
     body = joined(
