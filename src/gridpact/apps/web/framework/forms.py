@@ -1,7 +1,8 @@
 """Forms that keep their input and collect one error per field."""
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import date
 from decimal import Decimal
@@ -66,6 +67,14 @@ class Form:
                 self.reject(name, Problem("", problem.message_source))
             else:
                 self.problems.append(problem)
+
+    @contextmanager
+    def catch_problems(self, fields: Mapping[str, str] | None = None) -> Iterator[None]:
+        """End a block at an InputError, and record that as `add_problems` does."""
+        try:
+            yield
+        except InputError as error:
+            self.add_problems(error, fields)
 
     def differs_from_preview(self, *names: str) -> bool:
         """Return whether any of the named fields was edited after the preview was shown."""

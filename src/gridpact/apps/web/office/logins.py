@@ -42,13 +42,11 @@ def invite_staff(request: WebRequest) -> Response[Any]:
     form = get_form(request)
     name, role = form.read_text("name", required=True), form.read_choice("role", LABELS)
     if form.is_valid:
-        try:
+        with form.catch_problems(_FIELDS):
             if form.read_flag("by_mail"):
                 party = Party(id="", name=name, email=name)
                 return mail_link(request, party, name, Role(role), ACCESS)
             return show_link(request, name, name, Role(role), ACCESS)
-        except InputError as error:
-            form.add_problems(error, _FIELDS)
     return _render_access(request, form)
 
 
@@ -82,10 +80,8 @@ def change_login(request: WebRequest, account_id: FromPath[int]) -> Response[Any
     role = form.read_choice("role", [account.role] if account == context.account else LABELS)
     member = form.read_choice("member", ["", *_name_members(context)])
     if form.is_valid:
-        try:
+        with form.catch_problems(_FIELDS):
             return _change(request, account, Role(role), member, ACCESS)
-        except InputError as error:
-            form.add_problems(error, _FIELDS)
     return _render_login(request, account, form)
 
 

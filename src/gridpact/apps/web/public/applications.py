@@ -116,10 +116,8 @@ def _read_applicant(form: Form, settings: Settings, context: RequestContext) -> 
         fields |= {f"point-{index}": point, f"direction-{index}": direction}
         names[f"point-{index}"] = "generation" if direction == "generation" else "consumption"
     signed = str(context.today) if form.values.get("payment") == "debit" else ""
-    try:
+    with form.catch_problems(names):
         fields["iban"] = read_fields(settings, fields | {"signed": signed}).member.party.iban
-    except InputError as error:
-        form.add_problems(error, names)
     return fields
 
 

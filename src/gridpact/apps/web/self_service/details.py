@@ -58,10 +58,8 @@ def try_action(request: WebRequest, action: Action[Any, Any], form: Form) -> Res
     """Apply a member's action and return to the details, or record its problems in the form."""
     context = get_context(request)
     office = context.community.read().office
-    try:
+    with form.catch_problems({key: key for keys in KEYS.values() for key in keys}):
         action.plan(office, context.today)
-    except InputError as error:
-        form.add_problems(error, {key: key for keys in KEYS.values() for key in keys})
     if not form.is_valid:
         return None
     try:

@@ -76,13 +76,11 @@ def _save(request: WebRequest, form: Form, upload: bytes | None) -> Response[str
         _read_printed_text(request, form, "closing"),
         form.read_text("mail_text", max_length=MAIL_LENGTH_MAX, multiline=True),
     )
-    try:
+    with form.catch_problems({"logo": "logo"}):
         logo = b"" if upload is None else convert_logo(upload)
         if form.is_valid:
             outcome = perform(request, SaveDesign(design, logo))
             return redirect(request, f"{PATH}/design", outcome.summary)
-    except InputError as error:
-        form.add_problems(error, {"logo": "logo"})
     return _render(request, form, is_logo_lost=bool(logo))
 
 

@@ -15,7 +15,6 @@ from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.views.billing.trial import assume_billed, compare_totals
-from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange
 
 
@@ -28,12 +27,10 @@ def show_comparison(request: WebRequest, name: FromPath[str]) -> Response[str]:
     path = plan = trial = None
     with suppress(NotFoundException):  # Uploads are temporary, so the page asks again.
         path, *_ = context.community.uploads.paths(request.query_params.get("table", ""))
-    try:
+    with form.catch_problems():
         if path:
             plan = ClosePeriod(name).plan(assume_billed(office, name), context.today)
             trial = compare_totals(office, name, plan.preview, path)
-    except InputError as error:
-        form.add_problems(error)
     return render(
         request,
         "office/billing/trial.html",

@@ -19,7 +19,6 @@ from gridpact.community.member_types import Holding
 from gridpact.community.members.directory import read_people
 from gridpact.community.payments.other_items import read_shares
 from gridpact.community.views.books.shares import AMOUNTS, list_holders
-from gridpact.core.errors import InputError
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 
@@ -41,13 +40,11 @@ def save_shares(request: WebRequest) -> Response[Any]:
     kind = cast("ShareKind", form.read_choice("kind", get_args(ShareKind)))
     action = SetShares(form.values.get("text", ""), read_past_day(form, "day", today), kind)
     if form.is_valid:
-        try:
+        with form.catch_problems():
             plan = action.plan(get_finances(request).office, today)
             if form.values.get("preview") == plan.digest:
                 summary = perform(request, action, plan.digest).summary
                 return redirect(request, "/office/reports/shares", summary)
-        except InputError as error:
-            form.add_problems(error)
     return _render(request, form, plan)
 
 

@@ -89,10 +89,9 @@ def answer_differences(request: WebRequest) -> Response[Any]:
         action = AnswerDifferences(True, form.read_text("reason"), amounts)
         summary = Message("The next documents bill the difference.")
     if form.is_valid:
-        try:  # A job could not return the form with its text.
+        # A job could not return the form with its text.
+        with form.catch_problems(fields | {"reason": "reason"}):
             action.plan(context.community.read().office, context.today)
-        except InputError as error:
-            form.add_problems(error, fields | {"reason": "reason"})
     if not form.is_valid:
         return _render_page(request, answer=form)
 

@@ -13,7 +13,6 @@ from gridpact.apps.web.office.launch.tasks import PATH
 from gridpact.apps.web.office.settings.community_fields import ADDRESS
 from gridpact.community.actions.settings.launch import SaveLegalDetails
 from gridpact.community.views.launch import LegalDetails, read_legal_details
-from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 LINE_MAX, TEXT_MAX, TERMS_MAX = 300, 10_000, 60_000
@@ -41,10 +40,8 @@ def save_legal_form(request: WebRequest) -> Response[Any]:
     if details.terms_summary and not details.terms:
         form.reject("terms", Message("Enter the terms too, or remove their summary."))
     if form.is_valid:
-        try:
+        with form.catch_problems():
             return redirect(request, PATH, perform(request, SaveLegalDetails(details)).summary)
-        except InputError as error:
-            form.add_problems(error)
     return _render(request, form)
 
 

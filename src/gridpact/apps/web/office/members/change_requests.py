@@ -65,12 +65,10 @@ def reject_request(request: WebRequest, number: FromPath[int]) -> Response[Any]:
     form = get_form(request)
     reason = form.read_text("reason", max_length=REASON_LENGTH_MAX, multiline=True)
     if form.is_valid:
-        try:
+        with form.catch_problems({"reason": "reason"}):
             return redirect(
                 request, APPLICATIONS, perform(request, RejectChange(number, reason)).summary
             )
-        except InputError as error:
-            form.add_problems(error, {"reason": "reason"})
     return _render_review(request, number, form)
 
 

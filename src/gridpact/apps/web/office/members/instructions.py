@@ -25,7 +25,6 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.community.actions.trading.member_devices import ReplaceInstructions
 from gridpact.community.member_types import Person
 from gridpact.community.office import Office
-from gridpact.core.errors import InputError
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Message
 from gridpact.core.toml_text import parse_toml
@@ -76,10 +75,8 @@ def edit_instructions(request: WebRequest, member_id: FromPath[str]) -> Response
         else:
             action = ReplaceInstructions(person, _read_table(form, type(instructions)))
         if form.is_valid:
-            try:
+            with form.catch_problems():
                 return redirect(request, f"{PATH}/{member_id}", perform(request, action).summary)
-            except InputError as error:
-                form.add_problems(error)
     return render(
         request,
         "office/members/instructions.html",

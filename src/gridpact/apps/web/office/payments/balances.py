@@ -26,7 +26,6 @@ from gridpact.community.actions.payments.bank import (
 from gridpact.community.payments.bad_debts import describe_late_payment
 from gridpact.community.payments.write_offs import describe_unpaid_share
 from gridpact.community.views.payments.open_amounts import OpenAmount, sum_by_reference
-from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 _FILTERS: dict[str, tuple[Message, Callable[[OpenAmount], bool]]] = {
@@ -73,11 +72,8 @@ def record_cash(request: WebRequest, reference: FromPath[str]) -> Response[Any]:
     action = RecordCashPayment(reference, cents, day, form.read_text("text"))
     seen = form.values.get("preview") or "none"
     if form.is_valid:
-        try:
+        with form.catch_problems({"amount": "amount"}):
             outcome = perform(request, action, seen, back=PATH, strict=True)
-        except InputError as error:
-            form.add_problems(error, {"amount": "amount"})
-        else:
             undo = f"{PATH}/entries/{outcome.result.label}/undo"
             return redirect(request, PATH, outcome.summary, undo)
     return _render_item(request, reference, form)

@@ -31,7 +31,6 @@ from gridpact.community.actions.payments.bank import (
     UndoBookings,
 )
 from gridpact.community.actions.payments.returns import EnterReturnReason
-from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 _FILTERS: dict[str, tuple[Message, Callable[[ListedEntry], bool]]] = {
@@ -95,12 +94,9 @@ def save_category(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     category = read_category(form)
     is_unmatched = any(entry.label == label for entry in finances.unmatched)
     if form.is_valid:
-        try:
+        with form.catch_problems():
             action = CategorizeEntry(label, category)
             message = perform(request, action, back=f"{PATH}/entries/{label}", strict=True).summary
-        except InputError as error:
-            form.add_problems(error)
-        else:
             if is_unmatched:
                 return redirect(
                     request, f"{PATH}/unmatched", message, f"{PATH}/entries/{label}/undo"

@@ -14,7 +14,6 @@ from gridpact.community.actions.books.account_balances import SetAccountBalances
 from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.views.books.labels import ACCOUNTS
 from gridpact.community.views.books.money_accounts import list_money_accounts
-from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 TEMPLATE = "office/payments/opening.html"
@@ -35,12 +34,10 @@ def save_opening_balances(request: WebRequest) -> Response[Any]:
     text = form.values.get("text", "")
     action = SetOpeningBalances(text, read_past_day(form, "day", today))
     if form.is_valid:
-        try:
+        with form.catch_problems():
             plan = action.plan(get_finances(request).office, today)
             if form.values.get("preview") == plan.digest:
                 return redirect(request, PATH, perform(request, action, plan.digest).summary)
-        except InputError as error:
-            form.add_problems(error)
     return _render_forms(request, form, Form(), plan)
 
 
@@ -52,11 +49,8 @@ def _save_account_balance(request: WebRequest, form: Form) -> Response[Any]:
         form.reject("amount", Message("Write the amount like 1250.00."))
     if form.is_valid:
         balances = {form.values["account"]: None if amount is None else int(amount * 100)}
-        try:
+        with form.catch_problems({"amount": "amount"}):
             outcome = perform(request, SetAccountBalances(balances, day))
-        except InputError as error:
-            form.add_problems(error, {"amount": "amount"})
-        else:
             return redirect(request, f"/office/reports?year={day.year}", outcome.summary)
     return _render_forms(request, Form(), form)
 

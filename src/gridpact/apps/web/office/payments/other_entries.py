@@ -14,7 +14,6 @@ from gridpact.community.actions.books.entries import AddCashEntry
 from gridpact.community.views.books.entries import Category, EntryRow
 from gridpact.community.views.books.records import charges_vat
 from gridpact.community.views.payments.finances import Finances
-from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -46,12 +45,9 @@ def add_entry(request: WebRequest) -> Response[Any]:
     day, text = read_past_day(form, "day", context.today), form.read_text("text")
     category = read_category(form)
     if form.is_valid:
-        try:
+        with form.catch_problems():
             action = AddCashEntry(day, _SIGNS[kind] * cents, text, category)
             outcome = perform(request, action, back=f"{PATH}/cash", strict=True)
-        except InputError as error:
-            form.add_problems(error)
-        else:
             path = f"{PATH}/entries"
             undo = f"{path}/{outcome.result}/undo"
             return redirect(request, f"{path}?filter=other", outcome.summary, undo)

@@ -20,7 +20,6 @@ from gridpact.community.governance.allowance_terms import (
 )
 from gridpact.community.office import Office
 from gridpact.community.views.trading.allowances import read_position, summarize_scheme
-from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 PAGE = f"{PATH}/allowances"
@@ -49,12 +48,10 @@ def save_allowance_terms(request: WebRequest) -> Response[Any]:
         form.reject("per_day", Message("Enter an allocation per day, per kWh, or both."))
     if form.is_valid:
         change = ChangeAllowances(changes)
-        try:
+        with form.catch_problems({key: key for key in shown}):
             return start(
                 request, change, PAGE, change.plan(office, get_context(request).today).digest
             )
-        except InputError as error:
-            form.add_problems(error, {key: key for key in shown})
     return _render(request, form)
 
 

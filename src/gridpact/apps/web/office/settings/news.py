@@ -12,7 +12,6 @@ from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings.editing import PATH, render_tab
 from gridpact.community.actions.mail.news import DeleteNews, SaveNews
 from gridpact.community.views.mail.news import TEXT_MAX, list_news
-from gridpact.core.errors import InputError
 
 NEWS = f"{PATH}/news"
 
@@ -35,11 +34,9 @@ def save_news(request: WebRequest) -> Response[Any]:
     day = form.read_date("day", required=True)
     text = form.read_text("text", required=True, max_length=TEXT_MAX, multiline=True)
     if day and form.is_valid:
-        try:
+        with form.catch_problems({"day": "day", "text": "text"}):
             outcome = perform(request, SaveNews(day, text, form.values.get("id", "")))
             return redirect(request, NEWS, outcome.summary)
-        except InputError as error:
-            form.add_problems(error, {"day": "day", "text": "text"})
     return _render(request, form)
 
 

@@ -42,14 +42,12 @@ def choose_target(request: WebRequest) -> Response[Any]:
     """Test a target, and start its first copy."""
     choice, form = read_choice(get_real_folder(request)), get_form(request)
     if target := target_form.read_target(form, None if choice is None else choice.target):
-        try:
+        with form.catch_problems(target_form.FIELDS):
             action = ChooseTarget(target)
             findings = _check_choice(request, action)
             # The job tests it too, but only this response can show the form again.
             require_working(target)
             return _start_choice(request, action, findings)
-        except InputError as error:
-            form.add_problems(error, target_form.FIELDS)
     return render_page(request, target=form)
 
 

@@ -28,7 +28,6 @@ from gridpact.community.actions.trading.battery_reports import delete_old_report
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings
-from gridpact.core.errors import InputError
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 
@@ -47,11 +46,9 @@ def save_schedule(request: WebRequest) -> Response[Any]:
         form.reject("time", Message("Enter a time such as 03:00."))
     if form.is_valid:
         schedule = Schedule(target, form.read_flag("daily"), time_of_day, form.read_flag("thin"))
-        try:
+        with form.catch_problems({"target": "target"}):
             schedules.save_schedule(folder, schedule)
             return redirect(request, BACKUPS, Message("The schedule is saved."))
-        except InputError as error:
-            form.add_problems(error, {"target": "target"})
     return render_page(request, schedule=form)
 
 
