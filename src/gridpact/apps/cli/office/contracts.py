@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
-from gridpact.apps.cli.office.runner import Accept, Runner, read_mail_password
+from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.office.runner import Runner, pass_runner, read_mail_password
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.community import clock
@@ -62,9 +62,9 @@ def list_(
 
 
 @contract.command()
+@pass_runner("passphrase_file")
 def offer(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     seller: MemberName,
     share: Annotated[str, typer.Option(metavar="PERCENT", help="Share of the plant's feed-in.")],
     price: Price,
@@ -80,9 +80,7 @@ def offer(
     through_organiser: Annotated[
         bool, typer.Option("--through-organiser", help="The buyer pays through the organiser.")
     ] = False,
-    passphrase_file: Passphrase = None,
     as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Offer a share of a seller's feed-in to one member or to anybody.
 
@@ -91,7 +89,6 @@ def offer(
     from gridpact.community.actions.contracts import steps as actions
     from gridpact.community.actions.contracts.signing import NewPrice
 
-    runner = Runner(command, folder, passphrase_file, accept=accept)
     office = _require_contracts(runner.office)
     micro = _parse_number("--price", price)
     step = partial(
@@ -111,20 +108,14 @@ def offer(
 
 
 @contract.command()
-def withdraw(
-    command: typer.Context,
-    folder: Folder,
-    contract_id: Id,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
-) -> None:
+@pass_runner("passphrase_file")
+def withdraw(runner: Runner, contract_id: Id) -> None:
     """Withdraw an open offer in the seller's name.
 
     Example: `gridpact community contract withdraw roof m1.2`
     """
     from gridpact.community.actions.contracts import steps as actions
 
-    runner = Runner(command, folder, passphrase_file, accept=accept)
     office = _require_contracts(runner.office)
     row, step = _find_row(office, contract_id), partial(actions.withdraw, contract_id=contract_id)
     _sign(runner, row.seller, step)
@@ -132,16 +123,14 @@ def withdraw(
 
 
 @contract.command()
+@pass_runner("passphrase_file")
 def accept(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     contract_id: Id,
     buyer: MemberName,
     first_day: FirstDay = None,
     point: Point = "",
-    passphrase_file: Passphrase = None,
     as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Accept an offer in a buyer's name.
 
@@ -149,7 +138,6 @@ def accept(
     """
     from gridpact.community.actions.contracts import steps as actions
 
-    runner = Runner(command, folder, passphrase_file, accept=accept)
     office = _require_contracts(runner.office)
     _find_row(office, contract_id)
     day = first_day and first_day.date()
@@ -159,16 +147,14 @@ def accept(
 
 
 @contract.command(name="price")
+@pass_runner("passphrase_file")
 def change_price(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     contract_id: Id,
     price: Price,
     first_day: FirstDay = None,
     reason: Annotated[str, typer.Option(help="The seller's reason, which the buyer sees.")] = "",
-    passphrase_file: Passphrase = None,
     as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Announce a new price in the seller's name.
 
@@ -177,7 +163,6 @@ def change_price(
     from gridpact.community.actions.contracts import steps as actions
     from gridpact.community.actions.contracts.signing import NewPrice
 
-    runner = Runner(command, folder, passphrase_file, accept=accept)
     office, micro = _require_contracts(runner.office), _parse_number("--price", price)
     row, day = _find_row(office, contract_id), first_day and first_day.date()
     step = partial(
@@ -192,9 +177,9 @@ def change_price(
 
 
 @contract.command()
+@pass_runner("passphrase_file")
 def end(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     contract_id: Id,
     member: MemberName,
     last_day: Annotated[
@@ -205,9 +190,7 @@ def end(
         bool,
         typer.Option("--by-agreement", help="Waive the notice period; run it for both parties."),
     ] = False,
-    passphrase_file: Passphrase = None,
     as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """End a contract in the name of its seller or its buyer.
 
@@ -215,7 +198,6 @@ def end(
     """
     from gridpact.community.actions.contracts import steps as actions
 
-    runner = Runner(command, folder, passphrase_file, accept=accept)
     office = _require_contracts(runner.office)
     _find_row(office, contract_id)
     day = last_day and last_day.date()

@@ -6,9 +6,9 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, Passphrase, open_office
+from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Accept, Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, pass_runner
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -17,9 +17,9 @@ row = typer.Typer(
 )
 
 
+@pass_runner("passphrase_file", "strict", "as_json")
 def correct(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     period: Annotated[str, typer.Argument(help="Billing period, such as 2026-11.")],
     facts: Annotated[
         list[str] | None,
@@ -28,11 +28,7 @@ def correct(
             "printed without any."
         ),
     ] = None,
-    passphrase_file: Passphrase = None,
     dry_run: DryRun = False,
-    strict: Strict = False,
-    as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Apply the present prices, fees or VAT status to one period that is settled or invoiced.
 
@@ -45,8 +41,6 @@ def correct(
     from gridpact.community.office import command_line
     from gridpact.community.views.corrections.pending import list_differences
 
-    output = JsonOutput(command, as_json)
-    runner = Runner(command, folder, passphrase_file, strict=strict, accept=accept)
     action, plan = CorrectPeriod(period, facts or []), None
     if facts:  # A dry run must not even complete an interrupted command.
         plan = action.plan(runner.office, runner.session.today) if dry_run else runner.plan(action)
@@ -56,14 +50,15 @@ def correct(
     for item in differences:
         typer.echo(f"{item.subject}: {item.billed} before, {item.present} now")
         if not plan:
-            typer.echo(f"  {command_line('correct', folder, period, item.fact, '--dry-run')}")
+            line = command_line("correct", runner.office.folder, period, item.fact, "--dry-run")
+            typer.echo(f"  {line}")
     if plan:
         runner.report(plan.findings)
         runner.check_strict(plan)
         typer.echo(DRY_RUN if dry_run else str(runner.apply(action, plan).summary))
     elif not differences:
         typer.echo(f"No setting differs from those of {period}.")
-    output.print(
+    runner.output.print(
         period=period,
         dry_run=dry_run or not facts,
         differences=[
@@ -138,12 +133,9 @@ def list_(command: typer.Context, folder: Folder, as_json: Json = False) -> None
 
 
 @row.command()
+@pass_runner("as_json")
 def withdraw(
-    command: typer.Context,
-    folder: Folder,
-    number: Annotated[int, typer.Argument(help="Number of the row in `row list`.")],
-    as_json: Json = False,
-    accept: Accept = None,
+    runner: Runner, number: Annotated[int, typer.Argument(help="Number of the row in `row list`.")]
 ) -> None:
     """Delete a manual row that is not invoiced yet.
 
@@ -151,19 +143,15 @@ def withdraw(
     """
     from gridpact.community.actions.corrections.manual_rows import WithdrawManualRow
 
-    output, runner = JsonOutput(command, as_json), Runner(command, folder, accept=accept)
     typer.echo(str(runner.run(WithdrawManualRow(number)).summary))
-    output.print(id=number, findings=runner.encode_findings())
+    runner.output.print(id=number, findings=runner.encode_findings())
 
 
+@pass_runner("strict", "as_json")
 def lock(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     year: Annotated[int, typer.Argument(help="A finished year.")],
     undo: Annotated[bool, typer.Option("--undo", help="Unlock it, and all later years.")] = False,
-    strict: Strict = False,
-    as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Lock a finished year and all earlier ones, so that their books take no more entries.
 
@@ -171,9 +159,5 @@ def lock(
     """
     from gridpact.community.actions.corrections.past_periods import LockYear
 
-    output, runner = (
-        JsonOutput(command, as_json),
-        Runner(command, folder, strict=strict, accept=accept),
-    )
     typer.echo(str(runner.run(LockYear(year, not undo)).summary))
-    output.print(year=year, is_locked=not undo, findings=runner.encode_findings())
+    runner.output.print(year=year, is_locked=not undo, findings=runner.encode_findings())

@@ -4,20 +4,24 @@ import os
 import shlex
 import sys
 from dataclasses import replace
+from functools import wraps
+from inspect import Signature, signature
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
 
 from gridpact.apps.cli.layout import TYPED_WORDS
-from gridpact.apps.cli.office.commands import open_key, open_office
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import progress_bar
 from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
     from gridpact.community.actions.types import Action, ActionOutcome, Plan
     from gridpact.community.findings import Finding
@@ -41,6 +45,7 @@ class Runner:
 
     Args:
         quiet: whether the command prints only JSON, without progress bars and findings.
+        as_json: whether the command prints JSON through `output`, and its messages to stderr.
     """
 
     def __init__(
@@ -50,12 +55,14 @@ class Runner:
         passphrase_file: Path | None = None,
         *,
         quiet: bool = False,
+        as_json: bool = False,
         strict: bool = False,
         accept: Sequence[str] | None = None,
         may_lack_members: bool = False,
     ) -> None:
         from gridpact.community.actions.types import Session
 
+        self.output = JsonOutput(command, as_json)
         # Registered before the lock is taken, so that it runs after the lock is released.
         self._has_applied = False
         command.call_on_close(self._anchor_changes)
@@ -71,7 +78,7 @@ class Runner:
             read_mail_password=lambda: read_mail_password(None),
             accepted=accept or (),
         )
-        self._name, self._quiet, self._strict = command.info_name or "", quiet, strict
+        self._name, self.quiet, self._strict = command.info_name or "", quiet, strict
         self._command = command
 
     def _anchor_changes(self) -> None:
@@ -79,7 +86,7 @@ class Runner:
             from gridpact.community.actions.governance.anchoring import anchor_if_due
 
             status = anchor_if_due(self.office.folder)
-            if status and status.contact.error and not self._quiet:
+            if status and status.contact.error and not self.quiet:
                 retry = shlex.join(["gridpact", "ledger", "anchor", str(self.office.folder)])
                 typer.echo(f"! not anchored: {status.contact.error}; `{retry}` retries", err=True)
 
@@ -89,14 +96,14 @@ class Runner:
 
         if action.finishes_first and self.office.has_pending:
             _ = self.session.key  # The bar would draw over the prompt.
-        with progress_bar("checking", quiet=self._quiet):
+        with progress_bar("checking", quiet=self.quiet):
             return make_plan(action, self.session)
 
     def report(self, findings: Iterable[Finding]) -> None:
         """Print findings, and keep them for `--json`."""
         for finding in findings:
             self.findings.append(finding)
-            if not self._quiet:
+            if not self.quiet:
                 typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
 
     def check_strict[Preview](self, plan: Plan[Preview]) -> None:
@@ -116,7 +123,7 @@ class Runner:
         # No command may ask about a warning that it has not shown.
         self.report([finding for finding in plan.questions if finding not in self.findings])
         self.check_strict(plan)
-        can_ask = sys.stdin.isatty() and sys.stderr.isatty() and not self._quiet
+        can_ask = sys.stdin.isatty() and sys.stderr.isatty() and not self.quiet
         # Only a person who is asked releases files that the copy lacks.
         accepted = self.session.accepted
         if not can_ask or any(answer.startswith(UNCONFIRMED) for answer in accepted):
@@ -124,7 +131,7 @@ class Runner:
         if unanswered := execution.list_unanswered(action, plan, accepted):
             if not can_ask:
                 remedy = f"continue with the command below.\n  {self._repeat_command(unanswered)}"
-                questions = chain(*unanswered.values()) if self._quiet else ()
+                questions = chain(*unanswered.values()) if self.quiet else ()
                 raise execution.build_unanswered_stop(questions, remedy)
             if not typer.confirm("Continue despite the warnings?", err=True):
                 raise InputError([Problem(self._name, "cancelled; nothing was written")])
@@ -132,7 +139,7 @@ class Runner:
             _ = self.session.key
         request = requests.Request("command", requests.get_system_user())
         self._has_applied = True
-        with progress_bar(str(action.title).lower(), quiet=self._quiet) as self.session.progress:
+        with progress_bar(str(action.title).lower(), quiet=self.quiet) as self.session.progress:
             outcome = execution.apply_plan(action, plan, self.session, request, unanswered)
         if can_ask or self._strict:
             return self._hold_back(action, outcome)
@@ -190,6 +197,49 @@ class Runner:
     def encode_findings(self) -> list[dict[str, object]]:
         """Return the reported findings for `--json`."""
         return [finding.to_json() for finding in self.findings]
+
+
+def pass_runner(
+    *flags: Literal["passphrase_file", "strict", "as_json"], quiet: bool = False
+) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Give a command FOLDER, `--accept` and more flags, and pass a Runner as its first argument.
+
+    A command that must check its arguments before it takes the lock creates the Runner itself.
+
+    Args:
+        quiet: whether `--json` makes the Runner quiet, instead of moving messages to stderr.
+    """
+
+    def decorate(function: Callable[..., None]) -> Callable[..., None]:
+        @wraps(function)
+        def run(command: typer.Context, folder: Path, **values: Any) -> None:
+            options = {name: values.pop(name) for name in (*flags, "accept")}
+            if quiet:
+                options["quiet"] = options.pop("as_json")
+            function(Runner(command, folder, **options), **values)
+
+        # Typer reads a command's parameters from its signature and annotations.
+        shared = signature(_declare_options).parameters
+        _, *own = signature(function).parameters.values()
+        last = (shared[name] for name in (*flags, "accept"))
+        parameters = [shared["command"], shared["folder"], *own, *last]
+        run.__annotations__ = {item.name: item.annotation for item in parameters}
+        run.__signature__ = Signature(parameters)  # type: ignore[attr-defined]
+        del run.__wrapped__  # It would lead readers of the annotations to the shorter signature.
+        return run
+
+    return decorate
+
+
+def _declare_options(
+    command: typer.Context,
+    folder: Folder,
+    passphrase_file: Passphrase = None,
+    strict: Strict = False,
+    as_json: Json = False,
+    accept: Accept = None,
+) -> None:
+    """Hold the parameters that `pass_runner` adds to commands."""
 
 
 def read_mail_password(file: Path | None) -> str:

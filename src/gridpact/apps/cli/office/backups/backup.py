@@ -9,7 +9,7 @@ import typer
 from gridpact.apps.cli.office.commands import Folder
 from gridpact.apps.cli.office.final_copy import copy_afterwards
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Accept, Runner
+from gridpact.apps.cli.office.runner import Runner, pass_runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import progress_bar
 
@@ -50,9 +50,9 @@ def backup(
     output.print(backup=copy, ledger_height=height, removed=removed)
 
 
+@pass_runner("as_json")
 def confirm_restore(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     last_number: Annotated[
         str | None,
         typer.Option(
@@ -68,8 +68,6 @@ def confirm_restore(
             "cancelled each of them again.",
         ),
     ] = False,
-    as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Confirm that you have checked a restored backup, so that it issues documents again.
 
@@ -84,13 +82,9 @@ def confirm_restore(
     from gridpact.community.invoicing.references import parse_issuer
     from gridpact.community.modes.lookup import get_mode
 
-    output = JsonOutput(command, as_json)
-    runner, action = (
-        Runner(command, folder, accept=accept),
-        ConfirmRestore(last_number, no_lost_cancellations),
-    )
+    action = ConfirmRestore(last_number, no_lost_cancellations)
     office, outcome = runner.office, runner.apply(action, runner.plan(action))
-    end_restored_access(folder)
+    end_restored_access(runner.office.folder)
     issuers = {"", *(parse_issuer(number.strip()) for number in (last_number or "").split(","))}
     numbers = [
         Numbering(office, runner.session.today, name).take_number() for name in sorted(issuers)
@@ -99,7 +93,7 @@ def confirm_restore(
     if get_mode(office).issuer == "seller":
         typer.echo("Each seller's invoices continue with that seller's own numbers.")
     runner.report(outcome.findings)
-    output.print(next_numbers=numbers, findings=runner.encode_findings())
+    runner.output.print(next_numbers=numbers, findings=runner.encode_findings())
 
 
 def rebuild(

@@ -14,7 +14,7 @@ from gridpact.apps.cli.office.commands import (
     Passphrase,
 )
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Accept, Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, Strict, pass_runner
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -113,14 +113,10 @@ def close(
     )
 
 
+@pass_runner("passphrase_file", "strict", "as_json")
 def cancel(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     number: Annotated[str, typer.Argument(help="Number of an invoice or a credit note.")],
-    passphrase_file: Passphrase = None,
-    strict: Strict = False,
-    as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Cancel an invoice or credit note with a numbered cancellation that reverses its amount.
 
@@ -129,11 +125,11 @@ def cancel(
     from gridpact.community.actions.billing.documents import CancelDocument
     from gridpact.community.office import command_line
 
-    output = JsonOutput(command, as_json)
-    runner = Runner(command, folder, passphrase_file, strict=strict, accept=accept)
     page, period = runner.run(CancelDocument(number)).result
     typer.echo(f"{number} is cancelled by {page}")
-    again = command_line("close", folder, period)
+    again = command_line("close", runner.office.folder, period)
     typer.echo(f"correct the data, then `{again}` issues a replacement")
     numbers, findings = {number, page.stem}, runner.encode_findings()
-    output.print_documents(runner.office, numbers, period=period, file=page, findings=findings)
+    runner.output.print_documents(
+        runner.office, numbers, period=period, file=page, findings=findings
+    )

@@ -4,22 +4,16 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, Passphrase
-from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Accept, PasswordFile, Runner, Strict, read_mail_password
-from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.office.commands import DRY_RUN, DryRun
+from gridpact.apps.cli.office.runner import PasswordFile, Runner, pass_runner, read_mail_password
 
 
+@pass_runner("passphrase_file", "strict", "as_json")
 def run(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     period: Annotated[str, typer.Argument(help="Billing period, such as 2026-11.")],
-    passphrase_file: Passphrase = None,
     password_file: PasswordFile = None,
     dry_run: DryRun = False,
-    strict: Strict = False,
-    as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Approve the monthly run: issue and send a period's documents, write SEPA files, back up.
 
@@ -33,10 +27,9 @@ def run(
     from gridpact.community.payments.balances import FOLDER, batches_of
     from gridpact.core.text.amounts import counted
 
-    output = JsonOutput(command, as_json)
-    runner = Runner(command, folder, passphrase_file, strict=strict, accept=accept)
     runner.session.read_mail_password = lambda: read_mail_password(password_file)
-    office, stored = runner.office, read_runs(folder).get(period)
+    office = runner.office
+    stored = read_runs(office.folder).get(period)
     pending = stored.pending if stored else ()
     if dry_run:
         drafts = []
@@ -58,20 +51,22 @@ def run(
             typer.echo(f"{counted(len(drafts), 'document')} to issue; `close --dry-run` lists them")
         typer.echo(DRY_RUN)
         findings = runner.encode_findings()
-        output.print(dry_run=True, period=period, drafts=drafts, pending=pending, findings=findings)
+        runner.output.print(
+            dry_run=True, period=period, drafts=drafts, pending=pending, findings=findings
+        )
         return
     before = {batch.file for batch in batches_of(office)}
     outcome = runner.run(ContinueRun(period)) if pending else runner.run(ApproveRun(period))
     state, undone = outcome.result
     names = dict.fromkeys(batch.file for batch in batches_of(office) if batch.file not in before)
     # A file that is held back does not have its final name yet.
-    files = [path for name in names if (path := folder / FOLDER / name).exists()]
+    files = [path for name in names if (path := office.folder / FOLDER / name).exists()]
     held = len(names) - len(files)
     typer.echo(f"{counted(len(state.numbers), 'document')} of {period}")
     for path in files:
         typer.echo(f"for the bank: {path}")
     typer.echo(f"unfinished steps: {', '.join(undone)}" if undone else str(outcome.summary))
-    output.print_documents(
+    runner.output.print_documents(
         office,
         state.numbers,
         dry_run=False,

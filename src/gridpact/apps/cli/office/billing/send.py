@@ -5,24 +5,19 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import DryRun, Folder
-from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Accept, PasswordFile, Runner, Strict, read_mail_password
-from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.office.commands import DryRun
+from gridpact.apps.cli.office.runner import PasswordFile, Runner, pass_runner, read_mail_password
 
 
+@pass_runner("strict", "as_json")
 def send(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     period: Annotated[str, typer.Argument(help="Billing period, such as 2026-11.")],
     again: Annotated[
         list[str] | None, typer.Option(help="Number of a document to send again. Repeatable.")
     ] = None,
     password_file: PasswordFile = None,
     dry_run: DryRun = False,
-    strict: Strict = False,
-    as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """E-mail a period's invoices and credit notes, and list those that must be printed.
 
@@ -34,11 +29,7 @@ def send(
     from gridpact.community.office import SETTINGS
     from gridpact.core.text.amounts import counted
 
-    output = JsonOutput(command, as_json)
-    runner, action = (
-        Runner(command, folder, strict=strict, accept=accept),
-        SendDocuments(period, again or ()),
-    )
+    action = SendDocuments(period, again or ())
     runner.session.read_mail_password = lambda: read_mail_password(password_file)
     plan = runner.plan(action)
     runner.report(plan.findings)
@@ -47,7 +38,7 @@ def send(
         for letter in mailed:
             typer.echo(f"would go to {letter.name}, {letter.address}: {letter.numbers}")
         runner.check_strict(plan)
-        output.print(dry_run=True, sent=[], findings=runner.encode_findings())
+        runner.output.print(dry_run=True, sent=[], findings=runner.encode_findings())
         return
     outcome = runner.apply(action, plan)
     for letter, rejection in outcome.result:
@@ -64,7 +55,7 @@ def send(
             typer.echo(f"! not sent to {names} ({numbers}): {error}")
     typer.echo(f"{counted(len(mailed) - sum(map(len, failures.values())), 'message')} sent")
     accepted = (letter for letter, rejection in outcome.result if not rejection)
-    output.print(
+    runner.output.print(
         dry_run=False,
         sent=[document.number for letter in accepted for document in letter.documents],
         findings=[finding.to_json() for finding in (*plan.findings, *outcome.findings)],

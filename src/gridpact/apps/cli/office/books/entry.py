@@ -9,7 +9,7 @@ import typer
 
 from gridpact.apps.cli.office.books.reports import YearFilter, print_parts, print_records
 from gridpact.apps.cli.office.commands import Folder, open_office
-from gridpact.apps.cli.office.runner import Accept, Runner
+from gridpact.apps.cli.office.runner import Accept, Runner, pass_runner
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -86,15 +86,13 @@ def add(
 
 
 @entry.command()
+@pass_runner("as_json", quiet=True)
 def categorize(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     voucher: Voucher,
     category: CategoryName,
     vat: Vat = "0",
     neutral: Neutral = False,
-    as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Set or replace the category and VAT rate of a bank or cash entry.
 
@@ -102,28 +100,21 @@ def categorize(
     """
     from gridpact.community.actions.books.entries import CategorizeEntry
 
-    runner = Runner(command, folder, quiet=as_json, accept=accept)
     runner.run(CategorizeEntry(voucher, _parse_category(category, vat, neutral)))
-    _print_entries(runner.office, as_json, voucher, findings=runner.encode_findings())
+    _print_entries(runner.office, runner.quiet, voucher, findings=runner.encode_findings())
 
 
 @entry.command()
-def reverse(
-    command: typer.Context,
-    folder: Folder,
-    voucher: Voucher,
-    as_json: Json = False,
-    accept: Accept = None,
-) -> None:
+@pass_runner("as_json", quiet=True)
+def reverse(runner: Runner, voucher: Voucher) -> None:
     """Reverse a cash entry by posting its opposite on the same day.
 
     Example: `gridpact community entry reverse sonnfeld C3`
     """
     from gridpact.community.actions.books.entries import ReverseEntry
 
-    runner = Runner(command, folder, quiet=as_json, accept=accept)
     runner.run(ReverseEntry(voucher))
-    _print_entries(runner.office, as_json, voucher)
+    _print_entries(runner.office, runner.quiet, voucher)
 
 
 def _parse_decimal(text: str, digits: int, decimals: int) -> int | None:

@@ -12,7 +12,7 @@ from gridpact.apps.cli.office.commands import (
     Passphrase,
 )
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Accept, Runner, Strict
+from gridpact.apps.cli.office.runner import Accept, Runner, Strict, pass_runner
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
@@ -92,13 +92,9 @@ def _parse_columns(texts: list[str]) -> dict[str, str]:
     return {name: field for name, _, field in (text.rpartition("=") for text in texts)}
 
 
+@pass_runner("passphrase_file", "as_json")
 def forget(
-    command: typer.Context,
-    folder: Folder,
-    name: Annotated[str, typer.Argument(help="Name or number of the member.")],
-    passphrase_file: Passphrase = None,
-    as_json: Json = False,
-    accept: Accept = None,
+    runner: Runner, name: Annotated[str, typer.Argument(help="Name or number of the member.")]
 ) -> None:
     """Erase a former member's personal data: readings, bill lines, address and keys.
 
@@ -111,20 +107,19 @@ def forget(
     from gridpact.community.actions.members.edits import EraseMember
     from gridpact.community.office import command_line
 
-    output = JsonOutput(command, as_json)
-    runner, action = Runner(command, folder, passphrase_file, accept=accept), EraseMember(name)
+    action = EraseMember(name)
     outcome = runner.apply(action, runner.plan(action))
-    remove_forgotten(folder)
+    remove_forgotten(runner.office.folder)
     if (removed := outcome.result.removed) is not None:
         typer.echo(f"forgot {name}: {removed.documents} bill lines, {removed.payloads} records")
     else:
         typer.echo(f"forgot {name} in the office's database, and closed the account")
         typer.echo("each validator now erases its copy; `community status` shows the progress")
-        again = command_line("forget", folder, outcome.result.member)
+        again = command_line("forget", runner.office.folder, outcome.result.member)
         typer.echo(f"`{again}` lists the validators that have confirmed the erasure")
     runner.report(outcome.findings)
     typer.echo(
         "Delete the member's rows from the member table: `members` rejects them, or without a "
         "member number registers the member again."
     )
-    output.print(member=outcome.result.member, findings=runner.encode_findings())
+    runner.output.print(member=outcome.result.member, findings=runner.encode_findings())

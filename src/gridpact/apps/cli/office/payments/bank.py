@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
-from gridpact.apps.cli.office.runner import Accept, Runner, Strict
+from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.office.runner import Runner, pass_runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError
@@ -71,35 +71,26 @@ Invoices = Annotated[
 ]
 
 
-def sepa(
-    command: typer.Context,
-    folder: Folder,
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
-) -> None:
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
+def sepa(runner: Runner) -> None:
     """Write the files with the direct debits and payouts that are due, to send to the bank.
 
     They are SEPA files in euros, or payout files in francs for a Swiss community.
 
     Example: `gridpact community bank sepa sonnfeld`
     """
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
-    _print(_create_files(runner), as_json, runner)
+    _report(runner, _create_files(runner))
 
 
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
 def import_(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     files: Annotated[
         list[Path], typer.Argument(help="Bank statements: CAMT, MT940, CSV, XLSX or ZIP.")
     ],
     meant: Assignments = None,
     ignored: Ignored = None,
     duplicates: Duplicates = None,
-    strict: Strict = False,
-    as_json: Json = False,
     direction: Direction = None,
     debit_mark: DebitMark = None,
     date_order: DateOrder = None,
@@ -107,20 +98,11 @@ def import_(
     fees: Fees = None,
     account: OtherAccount = None,
     columns: Columns = None,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
 ) -> None:
     """Book bank statements: match their entries to invoices, and list those that need a decision.
 
     Example: `gridpact community bank import sonnfeld statement.xml`
     """
-    from gridpact.apps.cli.office.payments.pay_report import encode_report
-    from gridpact.community.actions.payments.bank import BookPayments
-    from gridpact.community.banking.readers.mapping import ColumnQuestionError
-    from gridpact.community.payments.balances import unconfirmed_refunds
-
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
-    references, paid = _split_assignments(meant or ())
     answers = {
         "direction": direction,
         "debit_mark": debit_mark,
@@ -130,15 +112,7 @@ def import_(
         "account": account,
         "columns": "\n".join(columns or ()) or None,
     }
-    decisions = paid, ignored or (), duplicates or (), references
-    overpaid = unconfirmed_refunds(runner.office)
-    try:
-        report = runner.run(BookPayments(files, *decisions, answers)).result
-    except ColumnQuestionError as error:
-        raise InputError([*error.problems, *error.list_columns()]) from None
-    printer = _make_printer(runner.office)
-    lines = [*printer.format_refunds(runner.office, overpaid), *printer.format_report(report)]
-    _print((encode_report(report), lines), as_json, runner)
+    _book(runner, files, meant or (), ignored or (), duplicates or (), answers)
 
 
 def list_(
@@ -155,19 +129,15 @@ def list_(
     _print(_list_entries(open_office(folder), only_unmatched=unmatched), as_json)
 
 
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
 def assign(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     assignments: Annotated[
         list[str],
         typer.Argument(
             metavar="ID=INVOICE", help="Bank entries, each with the invoice that it pays."
         ),
     ],
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
 ) -> None:
     """Assign a bank entry to an invoice, or reassign it.
 
@@ -175,98 +145,42 @@ def assign(
 
     Example: `gridpact community bank assign sonnfeld E17=2026-0004`
     """
-    import_(
-        command,
-        folder,
-        [],
-        meant=assignments,
-        strict=strict,
-        as_json=as_json,
-        passphrase_file=passphrase_file,
-        accept=accept,
-    )
+    _book(runner, meant=assignments)
 
 
-def ignore(
-    command: typer.Context,
-    folder: Folder,
-    entries: EntryIds,
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
-) -> None:
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
+def ignore(runner: Runner, entries: EntryIds) -> None:
     """Mark a bank entry as paying no invoice.
 
     Example: `gridpact community bank ignore sonnfeld E17`
     """
-    import_(
-        command,
-        folder,
-        [],
-        ignored=entries,
-        strict=strict,
-        as_json=as_json,
-        passphrase_file=passphrase_file,
-        accept=accept,
-    )
+    _book(runner, ignored=entries)
 
 
-def duplicate(
-    command: typer.Context,
-    folder: Folder,
-    entries: EntryIds,
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
-) -> None:
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
+def duplicate(runner: Runner, entries: EntryIds) -> None:
     """Mark a bank entry as a duplicate of an earlier one, so that its money counts once.
 
     Example: `gridpact community bank duplicate sonnfeld E17`
     """
-    import_(
-        command,
-        folder,
-        [],
-        duplicates=entries,
-        strict=strict,
-        as_json=as_json,
-        passphrase_file=passphrase_file,
-        accept=accept,
-    )
+    _book(runner, duplicates=entries)
 
 
-def undo(
-    command: typer.Context,
-    folder: Folder,
-    entries: EntryIds,
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
-) -> None:
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
+def undo(runner: Runner, entries: EntryIds) -> None:
     """Reverse a booking or a write-off.
 
     Example: `gridpact community bank undo sonnfeld E17`
     """
     from gridpact.community.actions.payments.bank import UndoBookings
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     undone = runner.run(UndoBookings(entries)).result
     output = _report_entries(runner.office, undone, "Nothing was left to undo.", is_undone=True)
-    _print(output, as_json, runner)
+    _report(runner, output)
 
 
-def refund(
-    command: typer.Context,
-    folder: Folder,
-    invoices: Invoices,
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
-) -> None:
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
+def refund(runner: Runner, invoices: Invoices) -> None:
     """Have the next bank file refund an overpayment, or make a held payout.
 
     Example: `gridpact community bank refund sonnfeld 2026-0004`
@@ -275,97 +189,103 @@ def refund(
     from gridpact.community.actions.payments.bank import ConfirmRefunds
     from gridpact.community.payments.batches import list_next_payments
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     items = runner.run(ConfirmRefunds(invoices)).result
     planned = {item.reference for item in list_next_payments(runner.office, runner.session.now)}
     is_paid_out = any(item.reference in planned for item in items)
     lines = [*_make_printer(runner.office).format_confirmations(items, is_paid_out)]
-    _print(({"refunds": [encode_item(item) for item in items]}, lines), as_json, runner)
+    _report(runner, ({"refunds": [encode_item(item) for item in items]}, lines))
 
 
-def write_off(
-    command: typer.Context,
-    folder: Folder,
-    invoices: Invoices,
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
-) -> None:
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
+def write_off(runner: Runner, invoices: Invoices) -> None:
     """Write off what is open of an invoice, with its VAT.
 
     Example: `gridpact community bank write-off sonnfeld 2026-0004`
     """
     from gridpact.community.actions.payments.bank import WriteOff
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
     entries = runner.run(WriteOff(invoices)).result
     output = _report_entries(runner.office, entries, "Nothing is open to write off.")
-    _print(output, as_json, runner)
+    _report(runner, output)
 
 
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
 def return_reason(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     reason: Annotated[
         str, typer.Argument(metavar="ID=CODE", help="The bank entry, and the bank's reason code.")
     ],
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
 ) -> None:
     """Enter the reason of a returned direct debit, if the statement gave none.
 
     Example: `gridpact community bank return-reason sonnfeld E17=AM04`
     """
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
-    _print(_enter_reason(runner, reason), as_json, runner)
+    _report(runner, _enter_reason(runner, reason))
 
 
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
 def withdraw(
-    command: typer.Context,
-    folder: Folder,
-    file: Annotated[Path, typer.Argument(help="The bank file, or its name.")],
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
+    runner: Runner, file: Annotated[Path, typer.Argument(help="The bank file, or its name.")]
 ) -> None:
     """Withdraw a bank file that was lost or rejected, so that its payments are open again.
 
     Example: `gridpact community bank withdraw sonnfeld FILE`
     """
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
-    _print(_withdraw_file(runner, file.name), as_json, runner)
+    _report(runner, _withdraw_file(runner, file.name))
 
 
+@pass_runner("strict", "as_json", "passphrase_file", quiet=True)
 def not_executed(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     payment: Annotated[
         str,
         typer.Argument(
             metavar="INVOICE[=FILE]", help="The invoice, and the bank file if several contain it."
         ),
     ],
-    strict: Strict = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
 ) -> None:
     """Open the amount of a debit or payout again that the bank left out of a file.
 
     Example: `gridpact community bank not-executed sonnfeld 2026-0004`
     """
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict, accept=accept)
-    _print(_mark_not_executed(runner, payment), as_json, runner)
+    _report(runner, _mark_not_executed(runner, payment))
 
 
-def _print(output: Output, as_json: bool, runner: Runner | None = None) -> None:
+def _book(
+    runner: Runner,
+    files: Sequence[Path] = (),
+    meant: Sequence[str] = (),
+    ignored: Sequence[str] = (),
+    duplicates: Sequence[str] = (),
+    answers: dict[str, str | None] | None = None,
+) -> None:
+    """Book statements and decisions on entries, and print the result."""
+    from gridpact.apps.cli.office.payments.pay_report import encode_report
+    from gridpact.community.actions.payments.bank import BookPayments
+    from gridpact.community.banking.readers.mapping import ColumnQuestionError
+    from gridpact.community.payments.balances import unconfirmed_refunds
+
+    references, paid = _split_assignments(meant)
+    decisions = paid, ignored, duplicates, references
+    overpaid = unconfirmed_refunds(runner.office)
+    try:
+        report = runner.run(BookPayments(files, *decisions, answers or {})).result
+    except ColumnQuestionError as error:
+        raise InputError([*error.problems, *error.list_columns()]) from None
+    printer = _make_printer(runner.office)
+    lines = [*printer.format_refunds(runner.office, overpaid), *printer.format_report(report)]
+    _report(runner, (encode_report(report), lines))
+
+
+def _report(runner: Runner, output: Output) -> None:
+    data, lines = output
+    _print(({**data, "findings": runner.encode_findings()}, lines), runner.quiet)
+
+
+def _print(output: Output, as_json: bool) -> None:
     data, lines = output
     if as_json:
-        print_json({**data, "findings": runner.encode_findings()} if runner else data)
+        print_json(data)
     else:
         typer.echo("\n".join(lines))
 

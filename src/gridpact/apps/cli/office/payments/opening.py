@@ -6,18 +6,16 @@ from typing import Annotated, Literal
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Passphrase
-from gridpact.apps.cli.office.runner import Accept, Runner
-from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.office.runner import Runner, pass_runner
 from gridpact.apps.cli.output import file_bytes, print_json
 from gridpact.core.files import TEXT_BYTES_MAX
 
 _SHARE_VERBS = {"new": "subscribes", "earlier": "has paid in", "repaid": "is repaid"}
 
 
+@pass_runner("as_json", "passphrase_file", quiet=True)
 def opening(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     table: Annotated[
         Path,
         typer.Argument(
@@ -38,9 +36,6 @@ def opening(
         ),
     ] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only list the balances.")] = False,
-    as_json: Json = False,
-    passphrase_file: Passphrase = None,
-    accept: Accept = None,
 ) -> None:
     """Enter or correct members' opening balances or shares, or the balance of bank or cash.
 
@@ -56,7 +51,6 @@ def opening(
     from gridpact.community.actions.payments.shares import SetShares
     from gridpact.energy.tables.dialect import decode_text
 
-    runner = Runner(command, folder, passphrase_file, quiet=as_json, accept=accept)
     text = decode_text(file_bytes(table, TEXT_BYTES_MAX), table.name)
     accounts, text = ({}, text) if shares else split_account_lines(runner.office, text)
     of_accounts = SetAccountBalances(accounts, day.date())
@@ -76,7 +70,7 @@ def opening(
             balances, summaries = outcome.result, [outcome.summary]
     if account_plan and not dry_run:
         summaries.append(runner.apply(of_accounts, account_plan).summary)
-    if as_json:
+    if runner.quiet:
         rows, findings = [item._asdict() for item in balances], runner.encode_findings()
         print_json({"opening_balances": rows, "findings": findings, "accounts": accounts})
         return

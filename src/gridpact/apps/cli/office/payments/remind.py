@@ -5,9 +5,8 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.books.reports import print_records
-from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder
-from gridpact.apps.cli.office.runner import Accept, PasswordFile, Runner, read_mail_password
-from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.office.commands import DRY_RUN, DryRun
+from gridpact.apps.cli.office.runner import PasswordFile, Runner, pass_runner, read_mail_password
 
 if TYPE_CHECKING:
     from gridpact.community.database.reminders import Reminder
@@ -15,15 +14,13 @@ if TYPE_CHECKING:
     from gridpact.community.views.books.records import Records
 
 
+@pass_runner("as_json", quiet=True)
 def remind(
-    command: typer.Context,
-    folder: Folder,
+    runner: Runner,
     days: Annotated[int, typer.Option(min=1, max=90, help="Days until the new deadline.")] = 14,
     send: Annotated[bool, typer.Option("--send", help="E-mail the unsent reminders.")] = False,
     password_file: PasswordFile = None,
     dry_run: DryRun = False,
-    as_json: Json = False,
-    accept: Accept = None,
 ) -> None:
     """Write and record a payment reminder for each member with overdue invoices.
 
@@ -37,18 +34,15 @@ def remind(
     from gridpact.community.payments.balances import booked_until
     from gridpact.community.views.payments.reminders import path_of
 
-    runner, password = (
-        Runner(command, folder, quiet=as_json, accept=accept),
-        read_mail_password(password_file),
-    )
+    password = read_mail_password(password_file)
     runner.session.read_mail_password = lambda: password
     office, plan = runner.office, runner.plan(action := Remind(days))
     records, letters, skipped = plan.preview
     findings = [] if dry_run else runner.apply(action, plan).findings
-    if not as_json:
+    if not runner.quiet:
         _print_letters(office, records, letters, dry_run)
     runner.report([*plan.findings, *findings])
-    if dry_run and not as_json:
+    if dry_run and not runner.quiet:
         typer.echo(DRY_RUN)
     mailed, sending = [], SendReminders()
     sends = send and not dry_run
@@ -60,9 +54,9 @@ def remind(
             typer.echo(f"{text} {error} Print {path} instead.", err=True)
         elif error:
             typer.echo(f"! {path.name} was not sent to {name}: {error}", err=True)
-        elif not as_json:
+        elif not runner.quiet:
             typer.echo(f"Sent {path.name} to {name}.")
-    if as_json:
+    if runner.quiet:
         print_records(
             records,
             dry_run=dry_run,
