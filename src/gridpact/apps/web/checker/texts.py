@@ -23,7 +23,7 @@ TEXTS = {
     ),
     "optional_code": Message("2. A neighbour's check code (optional)"),
     "check": Message("Check"),
-    "confirmed": Message("Confirmed by: {party}", party="{party}"),
+    "confirmed": Message("Confirmed by {party}", party="{party}"),
     "unconfirmed": Message("Not confirmed", context="checker"),
     "rejected": Message("Rejected", context="checker"),
     "issued_file": Message("The office issued exactly this file."),
