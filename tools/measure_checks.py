@@ -375,7 +375,7 @@ def read_simbench() -> Community:
 def main(paths: list[str]) -> None:
     """Print the false alarms of each data set, and how often each fault raises a question."""
     communities = {Path(path).stem: read_homes(Path(path), 1000) for path in paths} or {
-        "NSW": read_homes(DATA / "nsw_november" / "homes.csv", 1, repeats=MONTH),
+        "NSW": read_homes(DATA / "nsw_november" / "homes.csv", 1, repeats=MONTH // 2),
         "SimBench": read_simbench(),
     }
     for title, community in communities.items():

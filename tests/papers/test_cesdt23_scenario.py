@@ -52,3 +52,11 @@ def test_the_peak_import_rises_on_another_day(tmp_path: Path) -> None:
     scenario.write_text(SCENARIO.read_text("utf-8").replace("2016-06-09", "2016-06-07"), "utf-8")
     baseline = run(scenario, tmp_path / "out")["baseline"]
     assert baseline["import_peak_w"] > baseline["import_peak_without_market_w"]
+
+
+def test_the_built_in_scenario_runs_by_its_name_in_any_folder(tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    groups = run(Path("cesdt23"), tmp_path / "out")["groups"]
+    for name in ("consumers", "with_generation"):
+        assert groups[name]["members"] == 15
+        assert groups[name]["cost_nano"] < groups[name]["cost_without_nano"]

@@ -69,6 +69,7 @@ BUILTIN = {
     "five-papers": "data/scenarios/five-papers.toml",
     "xiong23": "papers/xiong23/scenario.toml",
     "wang24": "papers/wang24/scenario.toml",
+    "cesdt23": "papers/cesdt23/scenario.toml",
 }
 """The scenarios that ship with the package, and their files in it."""
 TIES = {"pro_rata": TieRule.PRO_RATA, "time": TieRule.TIME}

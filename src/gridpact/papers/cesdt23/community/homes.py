@@ -92,7 +92,7 @@ class ProfileSet:
 def sydney() -> ProfileSet:
     """Read the bundled profiles of households in New South Wales and PV plants in Sydney."""
     file = resources.files("gridpact").joinpath("data", "nsw_november", "homes.csv")
-    days = pl.read_csv(file.read_bytes())
+    days = pl.read_csv(file.read_bytes()).head(HOURS)
     loads, plants = (days.select(f"^{kind}.*$").to_numpy().T for kind in ("load", "pv"))
     return ProfileSet("New South Wales", loads, plants).scale_loads()
 
