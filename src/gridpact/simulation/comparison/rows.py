@@ -8,6 +8,7 @@ from gridpact.core.text.amounts import (
     count_text,
     fixed,
     kwh_text,
+    money_fixed,
     money_text,
     real_text,
 )
@@ -173,7 +174,7 @@ def _build_added_measure(comparison: Comparison) -> Measure:
 
     def text(day: MarketDay) -> str:
         added_nano = comparison.compute_added_nano(day)
-        return NOT_AVAILABLE if added_nano is None else money_text(added_nano, signed=True)
+        return NOT_AVAILABLE if added_nano is None else money_fixed(added_nano, 2, signed=True)
 
     meaning = "all members' gain minus their gain with sharing by a key"
     return Measure("Added to sharing", comparison.currency, meaning, text)

@@ -42,8 +42,10 @@ def lead_of(comparison: Comparison) -> str:
             "assume that it can."
         )
     if violating := [NAMES.get(d.market, d.market) for d in comparison.days if d.violations]:
+        is_everywhere = len(violating) == len(comparison.days)
+        where = "and without a market" if is_everywhere else ", ".join(violating)
         words += (
-            f" Grid limits are violated with {', '.join(violating)}. Violations cost nothing, "
+            f" Grid limits are violated with {where}. Violations cost nothing, "
             'so read the gains beside "Limits violated" and "Spilled".'
         )
     if not any(day.shared_later_wh for day in comparison.days):
@@ -96,7 +98,7 @@ def headline(comparison: Comparison) -> str:
     shown_nano = round_money(best.gain_nano, 2)
     alike = [day.market for day in markets if round_money(day.gain_nano, 2) == shown_nano]
     where = " and ".join(filter(None, (", ".join(alike[:-1]), alike[-1])))
-    words = f"Members gained most with {where}: {amount} together, of one day, {comparison.day}."
+    words = f"Members gained most with {where}: {amount} together on one day, {comparison.day}."
     others = [day for day in markets if day.market not in alike]
     if second := max(others, key=lambda day: day.gain_nano, default=None):
         lead_nano = shown_nano - round_money(second.gain_nano, 2)

@@ -126,7 +126,7 @@ def test_headline_mentions_the_single_day_and_the_losses(comparison: Comparison)
     uniform = replace(uniform, gains_nano={"ann": 10**9, "ben": -4_999_999})
     lost = replace(comparison, days=(alone, auction, uniform))
     for text in (render_table(lost, 200), plain(comparison_page(lost))):
-        assert "with auction: 8.36 EUR together, of one day, Thu 9 June 2016." in text
+        assert "with auction: 8.36 EUR together on one day, Thu 9 June 2016." in text
         assert "With auction 1 member loses 0.64 EUR. Members, their" in text
     both = replace(uniform, gains_nano={"ann": -(10**9), "ben": -(10**10)})
     lost = replace(comparison, days=(alone, auction, both))
@@ -134,6 +134,15 @@ def test_headline_mentions_the_single_day_and_the_losses(comparison: Comparison)
     assert said in plain(lead_of(lost))
     nobody = replace(comparison, days=(alone, both))
     assert "gained by no market on the one day compared, Thu 9 June" in render_table(nobody, 200)
+
+
+def test_lead_names_the_markets_with_violations_unless_all_have_them(comparison) -> None:
+    def lead(*counts):
+        days = (replace(d, violations=n) for d, n in zip(comparison.days, counts, strict=True))
+        return lead_of(replace(comparison, days=tuple(days)))
+
+    assert "violated with uniform." in lead(0, 0, 2)
+    assert "violated with and without a market." in lead(2, 2, 2)
 
 
 def test_lead_mentions_gains_not_caused_by_the_rule(comparison: Comparison) -> None:
