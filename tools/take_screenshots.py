@@ -16,6 +16,7 @@ from playwright.sync_api import Page, sync_playwright
 
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import PASSPHRASE
+from gridpact.papers.catalogue import PAPERS
 
 PICTURES = Path(__file__).resolve().parent.parent / "docs" / "pictures"
 GRIDPACT = (sys.executable, "-m", "gridpact")
@@ -140,6 +141,23 @@ def capture_sweep(page: Page, parent: Path) -> None:
     chart.screenshot(path=PICTURES / "sweep-gains.png")
 
 
+def capture_paper(page: Page, folder: Path) -> None:
+    """Take the plot that opens a paper's page, from the folder that has the paper's name."""
+    resize(page, DESKTOP)
+    page.goto((folder / "index.html").as_uri())
+    chart = page.locator(".opening .plot")
+    chart.locator(".main-svg").first.wait_for()
+    chart.screenshot(path=PICTURES / f"paper-{folder.name}.png")
+
+
+def capture_papers(page: Page, parent: Path) -> None:
+    """Run the five papers, and take the best figure of each."""
+    command = [*GRIDPACT, "paper", "--out", str(parent / "papers")]
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    for name in PAPERS:
+        capture_paper(page, parent / "papers" / name)
+
+
 def resize(page: Page, size: tuple[int, int]) -> None:
     """Set the width and the height of the browser's window."""
     page.set_viewport_size({"width": size[0], "height": size[1]})
@@ -186,6 +204,7 @@ def main() -> None:
         with serve(*DEMO) as (address, _):
             capture_pages(context.new_page(), address)
         capture_sweep(context.new_page(), Path(temporary))
+        capture_papers(context.new_page(), Path(temporary))
         os.environ[PASSPHRASE] = SECRET
         capture_restore(context.new_page(), Path(temporary))
 

@@ -6,7 +6,6 @@ import pytest
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.node.engine.identity import MEMORY
-from gridpact.papers.cesdt23.claims import CESDT23
 from gridpact.papers.cesdt23.community import study
 from gridpact.papers.cesdt23.community.days import (
     CONSUMERS,
@@ -23,6 +22,7 @@ from gridpact.papers.cesdt23.community.price import (
     requests_by_minute,
     staggered_requests_by_minute,
 )
+from gridpact.papers.cesdt23.paper import PAPER
 from gridpact.papers.claims import Verdict
 from gridpact.simulation.reports.totals import accounts_of
 from gridpact.simulation.runner import run_scenario
@@ -122,7 +122,7 @@ def test_fitted_loads_decide_no_amount_and_refute_no_trend(
 ) -> None:
     """Every simulated day is the same here, so each of the paper's trends fails its test."""
     monkeypatch.setattr(study, "simulate_day", lambda _: days[generators, False])
-    claims = CESDT23.evaluate({"community": study.run_study(seeds=1)})
+    claims = PAPER.evaluate({"community": study.run_study(seeds=1)})
     assert not {claim.verdict for claim in claims} & {Verdict.REPRODUCED, Verdict.NOT}
     amounts = [claim for claim in claims if claim.theirs.endswith("%")]
     assert [claim.verdict for claim in amounts] == [Verdict.UNKNOWN] * 6

@@ -26,7 +26,7 @@ ROOT = Path(__file__).resolve().parents[2]
 MARKET = "Run the paper's market"
 KEYS = ("xiong23", "wang24", "sun23", "cesdt23", "aeps22")
 CHOICES = {
-    "name": STUDIES,
+    "name": (*STUDIES, *KEYS),
     "protocol": PROTOCOLS,
     "--certificates": SCHEMES,
     "--child-engine": ENGINES,

@@ -1,22 +1,20 @@
-"""The overview of all papers: how claims are evaluated, and that the docs match the results."""
+"""The code that all papers share: how claims are evaluated, the command and the function."""
 
 import json
-import re
-from collections import Counter
-from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 import pytest
-from tests.support.searches import search, sized
+from tests.support.papers import check_page, read_documented_counts
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.consensus.raft import Profile, Timing, raft
+import gridpact
+from gridpact.core.errors import InputError
+from gridpact.papers.catalogue import PAPERS, load_paper
 from gridpact.papers.claims import (
-    UNTESTED,
+    NOT_IN_COPY,
     Control,
-    EvaluatedClaim,
     Finding,
+    PaperClaim,
     Verdict,
     by_construction,
     compare_with_control,
@@ -27,45 +25,9 @@ from gridpact.papers.claims import (
     on_stand_in,
     unknown,
 )
-from gridpact.papers.overview import PAPERS, STUDIES, study_of
-from gridpact.papers.page import Claim, Study
-from gridpact.papers.sun23.chains import study as chains
-from gridpact.papers.xiong23.consensus import study as consensus
-from gridpact.papers.xiong23.consensus.elections import ELECTIONS, elect, sweep_point, winners
-from gridpact.papers.xiong23.consensus.market import NAMES
-from gridpact.papers.xiong23.contracts.season import simulate_season
-
-DOCS = Path(__file__).resolve().parents[2] / "docs"
-MICROGRID_SEEDS = sized(2, 3)
-SMALL_SWEEPS = {
-    "wang24.auction.study.MARKUPS": (0.0, 1.0),
-    "aeps22.byzantine.study.SIZES": (3, 4, 10, 100),
-    "cesdt23.community.study.GATES": 2,
-    "cesdt23.community.study.SHARES": (10, 30, 50, 70, 90),
-    "cesdt23.community.study.SIZES": (15, 120),
-    "xiong23.consensus.study.sweep_point": partial(sweep_point, seeds=1),
-    "xiong23.contracts.incentives.simulate_season": partial(simulate_season, rounds=10),
-    "wang24.delegates.study.BANS": (6,),
-}
-"""The smaller sweeps with which the studies run in CI."""
-
-
-def read_documented_counts() -> dict[str, list[int]]:
-    """Return each paper's claim counts by verdict, as listed in the docs."""
-    page = (DOCS / "studies/papers.md").read_text("utf-8")
-    rows = re.findall(r"^\| ([A-Z]+\d\d) \| ([\d |]+) \|", page, re.MULTILINE)
-    return {key: [int(count) for count in counts.split(" | ")] for key, counts in rows}
-
-
-def read_documented_verdicts() -> dict[str, str]:
-    """Return the verdict on each claim that a paper's page lists, by the claim's full name."""
-    verdicts = {}
-    for paper in PAPERS:
-        page = (DOCS / "papers" / f"{paper.key.lower()}.md").read_text("utf-8")
-        _, table = page.split("| Claim | Verdict | Finding |\n|---|---|---|\n")
-        for claim, verdict in re.findall(r"(?m)^\| (.+?) \| (.+?) \|", table.split("\n\n")[0]):
-            verdicts[f"{paper.key} {claim}"] = verdict
-    return verdicts
+from gridpact.papers.outline import Exhibit, Experiment, Paper, find_part
+from gridpact.papers.page import Claim, Study, Table
+from gridpact.papers.plots import Line, draw_lines
 
 
 @pytest.mark.parametrize(
@@ -132,160 +94,84 @@ def test_a_claim_without_a_result_states_the_reason() -> None:
     assert not_simulated("no time")({}) == Finding("none", "no time", Verdict.UNTRIED)
 
 
-def test_every_paper_is_documented_with_all_its_claims() -> None:
-    assert {paper.key: len(paper.claims) for paper in PAPERS} == {
-        key: sum(counts) for key, counts in read_documented_counts().items()
-    }
+@pytest.mark.parametrize("name", PAPERS)
+def test_every_paper_is_documented_with_all_its_claims(name):
+    paper = load_paper(name)
+    assert (paper.key.lower(), len(paper.claims)) == (name, sum(read_documented_counts(paper)))
 
 
-def test_the_command_rejects_the_seeds_option() -> None:
-    assert call("lab", "study", "papers", "--seeds", 3).code == 2
+def count_seeds(seeds, progress):
+    progress(1, 1)
+    line = Line("seeds", [0, 1], [0, seeds], "a")
+    plot = draw_lines("line", "A line", "It rises.", ("x", "y"), [line])
+    table = Table("Sums", ("", "USD"), [("MG1", "\N{MINUS SIGN}1,234,567.5"), ("<b>", "2")], "Two.")
+    return Study("count", "", "", [plot, table], {"seeds": seeds})
 
 
-@pytest.fixture(scope="module")
-def studies() -> dict[str, Study]:
-    """Run each study with fewer samples, which changes the numbers but none of the verdicts."""
-    fewer = {"community": 1, "consensus": 2, "delegates": 20, "microgrids": MICROGRID_SEEDS}
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(consensus, "SWEEP_MS", (1,))
-        patch.setattr(consensus, "WANTED", (1.0,))
-        patch.setattr(chains, "COMMUNITIES", (1, 16))
-        for target, value in sized(SMALL_SWEEPS, {}).items():
-            patch.setattr(f"gridpact.papers.{target}", value)
-        return {
-            name: run(seeds=fewer[name]) if name in fewer else run()
-            for name, run in STUDIES.items()
-        }
+SMALL = Paper(
+    key="SUN23",
+    title="A small paper",
+    citation="",
+    summary="",
+    experiments={"count": Experiment(count_seeds, seeds=7)},
+    headlines=lambda studies: [Claim("seeds", "1", str(studies["count"].numbers["seeds"]), "why")],
+    exhibits=lambda studies: [
+        Exhibit("Figures 1 to 3", find_part(studies["count"], "line")),
+        Exhibit("Figure 4", find_part(studies["count"], "line", "The same line.")),
+        Exhibit("Table 1", find_part(studies["count"], "Sums"), is_folded=True),
+        Exhibit("Table 2", "It lists symbols."),
+    ],
+    best="Figure 4",
+    claims=[PaperClaim("table 9", "the inputs", NOT_IN_COPY, unknown("no table"))],
+    data={},
+    readings={},
+)
 
 
 @pytest.fixture
-def report(studies, tmp_path, monkeypatch):
-    """Return a function that passes a finished study through the command, with its options."""
-
-    def run_command(name, *options):
-        module = STUDIES[name].__module__
-        monkeypatch.setattr(f"{module}.run_study", lambda **_: studies[name])
-        result = call("lab", "study", name, "--out", tmp_path, *options)
-        assert result.code == 0, result.err
-        numbers = json.loads(next(tmp_path.glob("*.json")).read_bytes())
-        return result, numbers, (tmp_path / "index.html").read_text("utf-8").count('id="plot-')
-
-    return run_command
+def small_papers(monkeypatch, tmp_path):
+    """Replace every paper by one that runs at once, and work in an empty folder."""
+    for module in PAPERS.values():
+        monkeypatch.setattr(f"{module}.PAPER", SMALL)
+    monkeypatch.chdir(tmp_path)
 
 
-@search
-def test_the_report_on_weighted_raft(report):
-    result, study, plots = report("consensus", "--seeds", 2)
-    assert "theirs  146 / 24 / 30" in result.out
-    assert (len(study["claims"]) > 20, plots) == (True, 11)
-    printed = {"146 / 24 / 30", "about equal", "about 9 %"}
-    assert {claim["theirs"] for claim in study["claims"]} == {
-        *printed,
-        "not given",
-        "not in our copy",
-    }
-    assert [attack["harm"] for attack in study["lies"]].count(False) == 3
+def test_a_page_has_every_exhibit_and_one_sentence_on_missing_tables(tmp_path):
+    check_page(SMALL, SMALL.run(), tmp_path, ["figure 2", "figure 4", "table 1", "table 2"])
+    page = (tmp_path / "index.html").read_text("utf-8")
+    assert page.index('id="figure-4"') < page.index('id="table-2"') < page.index('id="table-1"')
+    assert ("table 9" in page, "the inputs" in page, "<td>&lt;b&gt;" in page) == (True, False, True)
+    assert "table 9: the inputs" in (tmp_path / "study.json").read_text("utf-8")
 
 
-@search
-def test_the_report_on_sdbft(report):
-    result, study, plots = report("byzantine")
-    assert "theirs  two of three signatures are enough" in result.out
-    assert {block["delegates"] for block in study["blocks"]} >= {3, 100}
-    assert all(block["messages"] == block["formula"] for block in study["blocks"])
-    assert (len(study["lies"]), plots) == (11, 3)
+@pytest.mark.usefixtures("small_papers")
+def test_without_a_name_every_paper_gets_its_folder():
+    results = call("paper", "--seeds", 3, "--json").json
+    assert {name: result["headlines"][0]["ours"] for name, result in results.items()} == (
+        dict.fromkeys(PAPERS, "3")
+    )
+    assert {path.parent.name for path in Path("out/papers").glob("*/index.html")} == set(PAPERS)
+    again = call("paper", "SUN23", "--json").json
+    assert again == json.loads(Path("out/papers/sun23/study.json").read_bytes())
+    assert again["seeds"] == {"count": 7}
 
 
-@search
-def test_the_report_on_microgrids(report):
-    result, study, plots = report("microgrids", "--json")
-    assert result.json["claims"] == study["claims"]
-    assert (study["numbers"]["seeds"], plots) == (MICROGRID_SEEDS, 8)
-    assert all(set(claim) == {"name", "theirs", "ours", "gap"} for claim in study["claims"])
+@pytest.mark.usefixtures("small_papers")
+def test_the_function_gives_numbers_and_coloured_figures_and_writes_nothing():
+    result = gridpact.paper("sun23", seeds=4)
+    assert result.tables["Table 1"].rows() == [("MG1", -1_234_567.5), ("<b>", 2)]
+    (line,) = result.figures["Figure 4"].data
+    assert (line.y, line.line.color[0]) == ((0, 4), "#")
+    assert list(Path().iterdir()) == []
 
 
-def judge(studies: dict[str, Study], claim: str) -> Verdict:
-    """Return the verdict on the one claim whose name contains the given text."""
-    (stated,) = (stated for paper in PAPERS for stated in paper.claims if claim in stated.claim)
-    return stated.answer(studies).verdict
-
-
+@pytest.mark.usefixtures("small_papers")
 @pytest.mark.parametrize(
-    ("profile", "verdict"), [("paper", Verdict.NOT), ("hardened", Verdict.BY_CONSTRUCTION)]
+    ("name", "seeds", "out"), [("sun", 2, "new"), ("sun23", 1, "new"), ("sun23", 2, ".")]
 )
-def test_only_the_profile_paper_decides_a_verdict(
-    studies: dict[str, Study], profile: str, verdict: Verdict
-) -> None:
-    study = studies["byzantine"]
-    rounds = [
-        result | {"right": False} if result["profile"] == profile else result
-        for result in study.numbers["rounds"]
-    ]
-    changed = replace(study, numbers={**study.numbers, "rounds": rounds})
-    assert judge({"byzantine": changed}, "a crashed leader is replaced") == verdict
-
-
-@pytest.mark.parametrize(
-    ("key", "verdict"),
-    [("winners_plain", Verdict.UNKNOWN), ("winners_plain_hardened", Verdict.SHAPE)],
-)
-def test_only_the_papers_elections_decide_whether_they_are_even(
-    studies: dict[str, Study], key: str, verdict: Verdict
-) -> None:
-    study = studies["consensus"]
-    results = study.numbers["numbers"]
-    changed = replace(study, numbers={"numbers": results | {key: dict.fromkeys(results[key], 1)}})
-    assert judge({"consensus": changed}, "plain Raft elects") == verdict
-
-
-def test_plain_raft_is_uneven_on_some_slower_networks() -> None:
-    rules, weights = raft(Profile.PAPER, Timing(one_way_ms=25)), dict.fromkeys(NAMES, 1)
-    won = winners([elect(weights, rules, 1000 + k, (5_000, 25_000), 1) for k in range(ELECTIONS)])
-    assert sum(won.values()) == ELECTIONS
-    results = {f"winners_{kind}": won for kind in ("plain", "plain_hardened", "weighted")}
-    study = Study("consensus", "", "", [], {"numbers": results})
-    assert judge({"consensus": study}, "plain Raft elects") == Verdict.UNKNOWN
-
-
-@pytest.mark.parametrize("kind", ["both are honest", "both give zeros"])
-def test_one_misjudged_answer_leaves_the_comparison_of_providers_untested(kind: str) -> None:
-    study = STUDIES["tracing"]()
-    assert judge({"tracing": study}, "two providers") == Verdict.SHAPE
-    told = study.numbers["told"]
-    told[kind] = replace(told[kind], double=not told[kind].double)
-    assert judge({"tracing": study}, "two providers") == Verdict.UNKNOWN
-
-
-@search
-def test_the_manual_gives_each_claim_the_verdict_of_the_study(studies: dict[str, Study]) -> None:
-    claims = study_of(studies).numbers["claims"]
-    documented = read_documented_verdicts()
-    # The pages choose among the other claims, but may hide no result that contradicts a paper.
-    required = (Verdict.REPRODUCED, Verdict.NOT)
-    assert documented == {
-        claim.name: claim.verdict
-        for claim in claims
-        if claim.name in documented or claim.verdict in required or UNTESTED in claim.gap
-    }
-
-
-@search
-def test_all_claims_are_answered_as_documented(studies: dict[str, Study], tmp_path: Path) -> None:
-    study = study_of(studies)
-    by_paper: dict[str, list[EvaluatedClaim]] = {key: [] for key in read_documented_counts()}
-    for claim in study.numbers["claims"]:
-        by_paper[claim.paper].append(claim)
-        assert claim.ours
-        assert claim.gap
-        is_checked_rule = claim.verdict is Verdict.BY_CONSTRUCTION and claim.control
-        if claim.verdict is Verdict.REPRODUCED or is_checked_rule:
-            assert claim.control_result.endswith("(fails the test)")
-    counts_by_paper = {
-        key: Counter(claim.verdict for claim in claims) for key, claims in by_paper.items()
-    }
-    assert {
-        key: [counts[verdict] for verdict in Verdict] for key, counts in counts_by_paper.items()
-    } == read_documented_counts()
-    study.write(tmp_path)
-    assert {path.parent.name for path in tmp_path.glob("*/index.html")} == set(study.pages)
-    assert all(len(line) <= 80 for table in study.tables for line in table.text.splitlines())
+def test_bad_input_is_rejected_and_changes_nothing(name, seeds, out):
+    Path("notes.txt").write_text("mine", "utf-8")
+    assert call("paper", name, "--seeds", seeds, "--out", out).code == 2
+    with pytest.raises(InputError):
+        gridpact.paper(name, seeds=seeds, out=out)
+    assert list(Path().iterdir()) == [Path("notes.txt")]

@@ -94,7 +94,7 @@ LONG = (
     "tests/services/test_tutorials.py",
     "tests/services/test_walkthrough.py",
     "tests/services/test_cometbft*.py",
-    "tests/papers/test_papers.py",
+    "tests/papers/test_*_page.py",
     "tests/unit/apps/web/test_access.py",
     "tests/released/*",
     "tests/unit/community/actions/*",

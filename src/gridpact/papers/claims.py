@@ -8,7 +8,7 @@ Whether a failed test refutes the paper is too, which a claim denies through `on
 `docs/studies/papers.md` has the rules for both.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Any
@@ -18,6 +18,8 @@ from gridpact.papers.page import Claim, Study
 Studies = Mapping[str, Study]
 """Results of the studies, by name."""
 UNTESTED = "untested, because only our stand-in data contradict it"
+NOT_IN_COPY = "not in our copy"
+"""The paper's value of a claim whose table or figure we lack."""
 
 
 class Verdict(StrEnum):
@@ -53,7 +55,7 @@ MEANINGS: dict[str, str] = {
         "The claim is untested. Our copy of the paper lacks the data or the mechanism, or only "
         "our stand-in or our reading contradicts the claim."
     ),
-    Verdict.UNTRIED: "This overview does not simulate it.",
+    Verdict.UNTRIED: "None of our experiments simulates it.",
 }
 
 
@@ -93,6 +95,20 @@ class PaperClaim:
     """The paper's number, or its statement if it gives none."""
     answer: Answer
 
+    def evaluate(self, paper: str, studies: Studies) -> EvaluatedClaim:
+        """Answer the claim from the studies' results; `paper` is the paper's citation key."""
+        finding = self.answer(studies)
+        return EvaluatedClaim(
+            f"{self.place}: {self.claim}",
+            self.theirs,
+            finding.ours,
+            finding.gap,
+            finding.verdict,
+            paper,
+            finding.control,
+            finding.control_result,
+        )
+
 
 @dataclass(frozen=True, slots=True)
 class EvaluatedClaim(Claim):
@@ -102,54 +118,6 @@ class EvaluatedClaim(Claim):
     paper: str
     control: str = ""
     control_result: str = ""
-
-    @property
-    def cells(self) -> tuple[str, ...]:
-        """The claim's table cells, in the order of `JUDGED_HEAD`."""
-        control = f"{self.control}: {self.control_result}" if self.control else "none"
-        return (self.name, self.theirs, self.ours, self.gap, control, self.verdict)
-
-
-JUDGED_HEAD = ("claim", "theirs", "ours", "gap", "control", "verdict")
-
-
-@dataclass(frozen=True, slots=True)
-class Paper:
-    """A paper and the contents of its page."""
-
-    key: str
-    """Citation key in `docs/reference/sources.md`."""
-    title: str
-    """Short description of the paper's subject."""
-    lead: str
-    """Authors, journal, and a summary of the simulated system."""
-    claims: Sequence[PaperClaim]
-    data: Mapping[str, str]
-    """Input data and their sources."""
-    readings: Mapping[str, str]
-    """Open points of the paper and gaps in our copy of it, each with our reading."""
-    shown: Sequence[tuple[str, str, str]]
-    """(location in the paper, study, title of its table or name of its plot)."""
-
-    def evaluate(self, studies: Studies) -> list[EvaluatedClaim]:
-        """Evaluate all claims against the studies' results."""
-        evaluations = []
-        for stated in self.claims:
-            answer = stated.answer(studies)
-            name = f"{stated.place}: {stated.claim}"
-            evaluations.append(
-                EvaluatedClaim(
-                    name,
-                    stated.theirs,
-                    answer.ours,
-                    answer.gap,
-                    answer.verdict,
-                    self.key,
-                    answer.control,
-                    answer.control_result,
-                )
-            )
-        return evaluations
 
 
 def numbers(studies: Studies, study: str, *keys: object) -> Any:

@@ -3,7 +3,7 @@
 import json
 import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
 from msgspec.json import decode, encode
@@ -18,11 +18,11 @@ from gridpact.simulation.reports.page.elements import (
     Heading,
     Section,
     build_plot_section,
-    pairs,
     wide_table,
 )
 
 PAGE = "index.html"
+NUMBERS = "study.json"
 MINUS, SPACE = "\N{MINUS SIGN}", "\N{NO-BREAK SPACE}"
 
 Progress = Callable[[int, int], object]
@@ -38,11 +38,6 @@ class Claim:
     """The paper's value or statement, never a number of ours."""
     ours: str
     gap: str
-
-    @property
-    def cells(self) -> tuple[str, ...]:
-        """The claim's table cells, in the order of `Claims.head`."""
-        return (self.name, self.theirs, self.ours, self.gap)
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,38 +68,10 @@ class Table:
             Heading(head, holds="words" if any(len(cell) > WORDS for cell in cells) else "")
             for head, *cells in columns
         ]
-        return joined(_paragraphs(self.words), wide_table(self.title, headings, self.rows))
+        return joined(paragraphs(self.words), wide_table(self.title, headings, self.rows))
 
 
-@dataclass(frozen=True, slots=True)
-class Claims:
-    """A table of claims that appears only in the HTML page; a page has at most one."""
-
-    claims: Sequence[Claim]
-    head: tuple[str, ...] = ("claim", "theirs", "ours", "gap")
-    title: str = "Published claims and our results"
-
-    @property
-    def html(self) -> Html:
-        """The table as HTML, with one row per claim."""
-        headings = [Heading(head, holds="words") for head in self.head]
-        return wide_table(self.title, headings, [claim.cells for claim in self.claims])
-
-
-@dataclass(frozen=True, slots=True)
-class Pairs:
-    """A definition list that appears only in the HTML page."""
-
-    title: str
-    words: Mapping[str, str]
-
-    @property
-    def html(self) -> Html:
-        """The list as HTML, with descriptions beside their terms on wide screens."""
-        return pairs(self.words)
-
-
-Part = Table | Plot | Claims | Pairs
+Part = Table | Plot
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,9 +88,7 @@ class Study:
     numbers: Mapping[str, object]
     """Data to write as JSON besides the claims; it may contain dataclasses and arrays."""
     claims: Sequence[Claim] = ()
-    numbers_file: str = "study.json"
-    pages: Mapping[str, Study] = field(default_factory=dict)
-    """Sub-pages, by the name of the folder that each is written to."""
+    numbers_file: str = NUMBERS
 
     @property
     def tables(self) -> list[Table]:
@@ -140,11 +105,11 @@ class Study:
     @property
     def html(self) -> str:
         """The self-contained HTML page."""
-        sections = [self._section("", Claims(self.claims))] if self.claims else []
+        sections = [self._build_claims_section()] if self.claims else []
         sections += [self._section(f"part-{index}", part) for index, part in enumerate(self.parts)]
         masthead = tag("div", tag("strong", "gridpact"), class_="masthead")
         body = joined(
-            tag("header", masthead, tag("h1", self.title), _paragraphs(self.lead, class_="lead")),
+            tag("header", masthead, tag("h1", self.title), paragraphs(self.lead, class_="lead")),
             tag("main", *(section.html for section in sections)),
         )
         figures = [figure for section in sections for figure in section.figures]
@@ -153,25 +118,37 @@ class Study:
     def _section(self, name: str, part: Part) -> Section:
         if isinstance(part, Plot):
             return build_plot_section(name, part.title, part.caption, part.figure, self.name)
+        return Section(name, part.title, part.html)
+
+    def _build_claims_section(self) -> Section:
+        title = "Published claims and our results"
+        headings = [Heading(head, holds="words") for head in ("claim", "theirs", "ours", "gap")]
+        rows = [(claim.name, claim.theirs, claim.ours, claim.gap) for claim in self.claims]
         # The stylesheet's phone layout for claims selects on this id.
-        return Section("claims" if isinstance(part, Claims) else name, part.title, part.html)
+        return Section("claims", title, wide_table(title, headings, rows))
 
     def write(self, folder: Path) -> Path:
-        """Write the page and the data, and return the path of the page.
-
-        Raises:
-            StoreError: the folder or a file could not be written.
-        """
-        text = json.dumps(self.json, indent=1, allow_nan=False)
-        with replace_output(folder, f"study {self.name}") as aside:
-            write_atomically(aside / self.numbers_file, f"{text}\n".encode())
-            write_atomically(aside / PAGE, self.html.encode())
-        for name, page in self.pages.items():
-            page.write(folder / name)
-        return folder / PAGE
+        """Write the page and the data, and return the path of the page."""
+        return write_page(folder, self.name, self.html, self.json, self.numbers_file)
 
 
-def _paragraphs(text: str, **attributes: str) -> Html:
+def write_page(
+    folder: Path, name: str, html: str, numbers: object, numbers_file: str = NUMBERS
+) -> Path:
+    """Write a study's page and its data, and return the path of the page.
+
+    Raises:
+        StoreError: the folder or a file could not be written.
+    """
+    text = json.dumps(numbers, indent=1, allow_nan=False)
+    with replace_output(folder, f"study {name}") as aside:
+        write_atomically(aside / numbers_file, f"{text}\n".encode())
+        write_atomically(aside / PAGE, html.encode())
+    return folder / PAGE
+
+
+def paragraphs(text: str, **attributes: str) -> Html:
+    """Render text in which empty lines separate the paragraphs."""
     return joined(
         *(tag("p", paragraph, **attributes) for paragraph in text.split("\n\n") if paragraph)
     )

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from gridpact.apps.api.markets import clear
     from gridpact.apps.api.microgrids import clear_microgrids, load_microgrids
     from gridpact.apps.api.outsourcing import outsource
+    from gridpact.apps.api.papers import PaperResult, paper
     from gridpact.apps.api.results import Manifest, Result
     from gridpact.apps.api.runs import choose_scenario, run
     from gridpact.apps.api.sweep_results import SweepGains
@@ -33,6 +34,7 @@ __all__ = [
     "LastResult",
     "Manifest",
     "OrderBook",
+    "PaperResult",
     "ProvedBill",
     "ProvedCarbon",
     "Quote",
@@ -48,6 +50,7 @@ __all__ = [
     "load_microgrids",
     "member_env",
     "outsource",
+    "paper",
     "parallel_env",
     "run",
     "simulate_consensus",

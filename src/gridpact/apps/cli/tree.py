@@ -458,10 +458,10 @@ _SERVER = Group(
 )
 
 _LAB = Group(
-    "Test papers' claims, run benchmarks, and inject faults.",
+    "Run single studies and benchmarks, and inject faults.",
     {
         "Measure": {
-            "study": Command("lab.study:study", "Test a paper's claims, and compare the figures."),
+            "study": Command("lab.study:study", "Run a single study of a paper's mechanism."),
             "bench": Command("lab.bench:bench", "Run performance benchmarks."),
             "load-test": Command(
                 "validators.node:load", "Measure a running network's throughput and latency."
@@ -492,6 +492,7 @@ ROOT = Group(
     "A local electricity market on a blockchain.",
     {
         "For researchers: simulate markets": {
+            "paper": Command("paper:paper", "Run a paper's experiments, and draw its figures."),
             "init": Command(
                 "simulation.init:init",
                 "Write a scenario, on your meter files or on example data.",

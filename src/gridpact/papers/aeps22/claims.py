@@ -21,7 +21,6 @@ from gridpact.papers.claims import (
     Answer,
     Control,
     Finding,
-    Paper,
     PaperClaim,
     Studies,
     Verdict,
@@ -385,48 +384,5 @@ CLAIMS = (
             ),
             "untested, because the simulated network is ours",
         ),
-    ),
-)
-
-AEPS22 = Paper(
-    key="AEPS22",
-    title="Microgrids that bargain",
-    lead="Wang Dong, Li Da, Feng Jingli, Jia Qiangang, Ping Jian, Yan Zheng: trusted autonomous "
-    "electricity trading between microgrids that considers green attributes (in Chinese). "
-    "Automation of Electric Power Systems 46(23), 2022.\n\nFour microgrids plan jointly, share "
-    "the savings equally, and reach consensus on the result among themselves.",
-    claims=CLAIMS,
-    data={
-        "loads, generation, devices, prices": (
-            "a stand-in day that ships with the package: microgrids/aeps22.json"
-        ),
-        "forecast errors": (
-            "5 % for the next hour, plus an independent 0.9 % for each further hour; ten seeds"
-        ),
-        "messages": "10 ms each, in a simulated network",
-    },
-    readings={
-        "As we reconstruct (18), an hour's price follows from a logarithm that is undefined if "
-        "storage makes that hour's surplus negative.": (
-            "we use the closed form, in which all microgrids share the loss equally"
-        ),
-        "Our copy lacks (19), and does not show whether a buyer pays for undelivered energy for "
-        "which it is compensated.": ("the buyer pays for the contracted energy and is compensated"),
-        "Our copy does not say how followers verify a result.": (
-            "they accept any plan with a proof of optimality, so a leader can get two results "
-            "signed; the study also has followers that solve again and compare bytes"
-        ),
-        "Our copy names the five steps of SDBFT, but lacks their description and appendix A.": (
-            "the profile `paper` follows the examples of section 3.3; its check of a request for "
-            "a new leader is that a majority must make the same request"
-        ),
-    },
-    shown=(
-        ("Figure 3", "microgrids", "positions"),
-        ("Figure 3, daily totals", "microgrids", "volumes"),
-        ("Figure 4 and table 2", "microgrids", "costs"),
-        ("Table 3", "microgrids", "penalties"),
-        ("Figures 5b and 5c", "byzantine", "round"),
-        ("Section 2.2", "byzantine", "messages"),
     ),
 )

@@ -5,7 +5,6 @@ from typing import Any, NamedTuple
 
 from gridpact.papers.claims import (
     Control,
-    Paper,
     PaperClaim,
     Studies,
     by_construction,
@@ -311,51 +310,5 @@ CLAIMS = (
         "re-electing the agents prevents a concentration of power",
         "to some extent",
         unknown("the paper simulates no election, and our lottery stands in for its mining"),
-    ),
-)
-
-
-SUN23 = Paper(
-    key="SUN23",
-    title="Carbon traced from masked data",
-    lead="H. Sun, T. Li, C. Yang, Y. Zhang, J. Song, Z. Lei, G. Gong, Y. Liu: Research on carbon "
-    "flow traceability system for distribution network based on blockchain and power flow "
-    "calculation. Frontiers in Energy Research 11, 2023.\n\nTwo providers trace carbon from "
-    "masked data, and their answers are compared. Low-voltage substations keep chains that are "
-    "anchored in a parent chain. In our study, communities stand in for them.",
-    claims=CLAIMS,
-    data={
-        "four-node system": (
-            "the case of Wang et al., Science Technology and Engineering 22(12), 2022, which "
-            "may differ from the paper's; solved with PYPOWER"
-        ),
-        "masks": "drawn with a fixed seed in this study, and at random otherwise",
-        "chains": "1 to 64 communities with 100 orders each; message delay 10 ms",
-    },
-    readings={
-        "Our copy describes a mask as a matrix and a random vector, but lacks the formulas.": (
-            "we use three kinds of matrices, and an offset for each source. Our masks need the "
-            "offset: without it, two lazy providers can return the same wrong answer"
-        ),
-        "An answer is accepted if two providers agree on it.": (
-            "we also check an answer against the equations, which needs only one provider"
-        ),
-        "Outsourcing is meant to relieve nodes with little computing power.": (
-            "we trace by a sweep through the buses, which takes less time than masking and "
-            "checking. That says nothing about the paper's calculation"
-        ),
-        "Our copy outlines both consensus protocols, but lacks the formulas of section 3.2.": (
-            "each protocol's PROTOCOL.md specifies our version"
-        ),
-    },
-    shown=(
-        ("In place of table 1, units", "tracing", "Real and virtual data of the units"),
-        (
-            "In place of table 1, loads and losses",
-            "tracing",
-            "Carbon allocated to loads and losses",
-        ),
-        ("Section 4.3", "tracing", "Wrong answers of two providers"),
-        ("Section 3.1", "chains", "orders"),
     ),
 )

@@ -4,7 +4,6 @@ import numpy as np
 
 from gridpact.papers.claims import (
     Control,
-    Paper,
     PaperClaim,
     Studies,
     by_construction,
@@ -156,47 +155,5 @@ CLAIMS = (
                 "score, and our copy does not give the paper's initial state",
             )
         ),
-    ),
-)
-
-WANG24 = Paper(
-    key="WANG24",
-    title="A two-stage auction, and delegates elected by score",
-    lead="H. Wang, H. Qian, H. Qi, W. Zhang: An Exploration of the Optimization of Distributed "
-    "Power Transaction Models Based on Blockchain. Frontiers in Artificial Intelligence and "
-    "Applications, IOS Press, 2024.\n\nUsers trade with each other at the midpoint of their "
-    "quotes. Members that fulfil their contracts earn a higher score, which elects the delegates "
-    "that commit blocks.",
-    claims=CLAIMS,
-    data={
-        "prices": "feed-in 0.45 and retail 0.67 yuan/kWh, section 4.1",
-        "loads and generation": (
-            "SimBench profiles of 2016, scaled to a generation-to-load ratio of 0.68, which "
-            "is fitted to the paper's two gains"
-        ),
-        "delegates": "150 nodes, 50 delegates, 10 % turn malicious per round; 100 samples",
-    },
-    readings={
-        "The second stage refers to the mean price, but the traders' new quotes are not given.": (
-            "each order has a quote and a private limit; the second stage trades within the limits"
-        ),
-        "Delegates compare hashes of their results before they vote on a block.": (
-            "the profile `paper` counts the votes as the text does, but omits that comparison"
-        ),
-        "Our copy leaves open which nodes can turn and for how long, which decides the result.": (
-            "we simulate three readings: all nodes until a ban of six elections ends, all nodes "
-            "permanently, and only seated delegates permanently"
-        ),
-        "The weights of the score have no values, and equation (2) can be negative.": (
-            "both weights are one half, and the reputation stops at 0"
-        ),
-        "A routing algorithm is named but not specified.": (
-            "we use the cheapest paths with spare capacity"
-        ),
-    },
-    shown=(
-        ("Section 4.1", "auction", "days"),
-        ("Figure 3", "delegates", "shares"),
-        ("Figure 3, in another reading", "delegates", "seated"),
     ),
 )

@@ -1,4 +1,4 @@
-"""`study`: test the claims of the source papers."""
+"""`study`: run a single study of a source paper."""
 
 from importlib import import_module
 from pathlib import Path
@@ -9,12 +9,12 @@ import typer
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar
 from gridpact.core.errors import InputError, Problem
+from gridpact.papers.catalogue import SEEDS_MAX, SEEDS_MIN
 
 if TYPE_CHECKING:
     from gridpact.papers.page import Study
 
 STUDIES = {
-    "papers": "gridpact.papers.overview",
     "consensus": "gridpact.papers.xiong23.consensus.study",
     "microgrids": "gridpact.papers.aeps22.microgrids.study",
     "byzantine": "gridpact.papers.aeps22.byzantine.study",
@@ -29,7 +29,6 @@ STUDIES = {
 """Modules by name; each has a function `run_study`."""
 SEEDED_STUDIES = ("consensus", "microgrids", "community", "delegates")
 """Studies that average over random seeds."""
-SEEDS_MAX = 1000
 
 
 def study(
@@ -40,7 +39,7 @@ def study(
     seeds: Annotated[
         int | None,
         typer.Option(
-            min=2,
+            min=SEEDS_MIN,
             max=SEEDS_MAX,
             help="Number of random seeds to average over. Default: consensus 40, microgrids 10, "
             "community 2, delegates 100.",
@@ -55,9 +54,8 @@ def study(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Test a paper's claims, and show gridpact's figures beside its own.
+    """Run a single study of a paper, with checks that go beyond the paper's own experiments.
 
-    * `papers`: all claims of the five papers; it runs the other studies, for about four minutes
     * `consensus`: weighted Raft (Xiong et al. 2023, XIONG23)
     * `contracts`: bilateral contracts (XIONG23)
     * `auction`: gains in the double auction (Wang et al. 2024, WANG24)
@@ -69,7 +67,7 @@ def study(
     * `microgrids`: bargaining microgrids (Wang et al. 2022, AEPS22)
     * `byzantine`: faulty delegates in SDBFT (AEPS22)
 
-    `gridpact manual sources` has the full references.
+    `gridpact paper` draws a paper's own figures, and `gridpact manual sources` has the references.
 
     Example: `gridpact lab study consensus --out out/consensus`
     """

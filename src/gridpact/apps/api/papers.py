@@ -1,0 +1,107 @@
+"""`paper`: a paper's experiments, with its tables as data frames and its figures as plots."""
+
+from dataclasses import asdict, dataclass, field
+from numbers import Integral
+from os import PathLike
+from pathlib import Path
+from typing import Any
+
+import plotly.graph_objects as go
+import polars as pl
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.markup import Html, text_of
+from gridpact.core.text.palette import LIGHT
+from gridpact.papers.catalogue import SEEDS_MAX, SEEDS_MIN, load_paper
+from gridpact.papers.page import MINUS, Table
+from gridpact.papers.plots import Plot
+from gridpact.papers.report import PaperReport, check_folder
+
+
+@dataclass(frozen=True, slots=True)
+class PaperResult:
+    """The results of a paper's experiments, as its page shows them."""
+
+    headlines: pl.DataFrame
+    """The main results: `name`, the paper's value `theirs`, `ours`, and the reason as `gap`."""
+    tables: dict[str, pl.DataFrame] = field(repr=False)
+    """Tables by their place in the paper, such as `Table 2`, rounded as on the page."""
+    figures: dict[str, go.Figure] = field(repr=False)
+    """Plotly figures by their place in the paper, such as `Figure 3`."""
+    captions: dict[str, str] = field(repr=False)
+    """The caption of each table and figure, or the reason why it has no counterpart."""
+    claims: pl.DataFrame = field(repr=False)
+    """All claims with their verdicts."""
+
+
+def paper(
+    name: str, *, seeds: int | None = None, out: str | PathLike[str] | None = None
+) -> PaperResult:
+    """Run a paper's experiments, as `gridpact paper` does.
+
+    Args:
+        name: `xiong23`, `wang24`, `sun23`, `cesdt23` or `aeps22`.
+        seeds: the number of random seeds to average over, from 2 to 1,000. By default, each
+            experiment has its own number.
+        out: a folder for the page and `study.json`. By default, nothing is written.
+
+    Raises:
+        InputError: the name, the number of seeds or the folder is invalid.
+    """
+    chosen = load_paper(name)
+    if seeds is not None:
+        if not isinstance(seeds, Integral) or not SEEDS_MIN <= seeds <= SEEDS_MAX:
+            text = f"{seeds!r} is not an integer from {SEEDS_MIN} to {SEEDS_MAX}"
+            raise InputError([Problem("seeds", text)])
+        seeds = int(seeds)
+    if out is not None:
+        check_folder(Path(out))
+    report = PaperReport.build(chosen, chosen.run(seeds), seeds)
+    if out is not None:
+        report.write(Path(out))
+    tables, figures, captions = {}, {}, {}
+    for exhibit in report.exhibits:
+        match exhibit.part:
+            case Table() as table:
+                tables[exhibit.place] = _convert_table(table)
+                captions[exhibit.place] = table.words
+            case Plot() as plot:
+                figures[exhibit.place] = _convert_plot(plot)
+                captions[exhibit.place] = plot.caption
+            case reason:
+                captions[exhibit.place] = reason
+    headlines = pl.DataFrame([asdict(row) for row in report.headlines])
+    claims = pl.DataFrame([asdict(row) | {"verdict": row.verdict.value} for row in report.claims])
+    return PaperResult(headlines, tables, figures, captions, claims)
+
+
+def _convert_table(table: Table) -> pl.DataFrame:
+    """Return a table as a frame, in which a column of plain numbers has floats."""
+    columns = []
+    for heading, *cells in zip(table.head, *table.rows, strict=True):
+        plain = [text_of(cell) if isinstance(cell, Html) else cell for cell in cells]
+        texts = pl.Series(heading or "name", plain, pl.String)
+        digits = texts.str.replace_all(r"(\d),(\d{3})", "$1$2").str.replace(MINUS, "-")
+        values = digits.cast(pl.Float64, strict=False)
+        columns.append(texts if values.has_nulls() else values)
+    return pl.DataFrame(columns)
+
+
+def _convert_plot(plot: Plot) -> go.Figure:
+    figure = go.Figure(_paint(plot.figure.data), _paint(plot.figure.layout))
+    figure.update_layout(
+        title=plot.title,
+        template="none",
+        paper_bgcolor=LIGHT["paper"],
+        margin_t=plot.figure.layout["margin"]["t"] + 60,
+    )
+    return figure
+
+
+def _paint(value: Any) -> Any:
+    """Replace the palette's names, such as `@bid`, by their colours on a light background."""
+    if isinstance(value, dict):
+        return {key: _paint(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [_paint(item) for item in value]
+    return LIGHT[value[1:]] if isinstance(value, str) and value.startswith("@") else value
