@@ -81,7 +81,7 @@ def _convert_table(table: Table) -> pl.DataFrame:
     for heading, *cells in zip(table.head, *table.rows, strict=True):
         plain = [text_of(cell) if isinstance(cell, Html) else cell for cell in cells]
         texts = pl.Series(heading or "name", plain, pl.String)
-        digits = texts.str.replace_all(r"(\d),(\d{3})", "$1$2").str.replace(MINUS, "-")
+        digits = texts.str.replace_all(r"\b,(\d{3})\b", "$1").str.replace(MINUS, "-")
         values = digits.cast(pl.Float64, strict=False)
         columns.append(texts if values.has_nulls() else values)
     return pl.DataFrame(columns)
