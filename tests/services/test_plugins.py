@@ -84,3 +84,19 @@ def test_meter_files_in_a_format_of_others(installed: dict[str, str], tmp_path: 
     said = call(installed, "init", tmp_path / "street", "--from", tmp_path / "meters.jsonl")
     assert "meters.jsonl: detected format; 1 meter" in said
     assert "huber: import 6.0 kWh" in said
+
+
+def test_a_protocol_of_others_runs_in_the_closed_loop(installed):
+    script = """
+import gridpact
+from tests.support.street import offend, street
+scenario = street(4, misconduct=[offend("offline", 1)])
+variants = {"patient": {"engine": "patient-pbft", "profile": "paper"}, "pbft": {"engine": "pbft"}}
+print(gridpact.compare_consensus(scenario, variants, seeds=1).runs.write_json())
+"""
+    command = [sys.executable, "-c", script]
+    output = subprocess.check_output(command, env=installed, cwd=EXAMPLE.parents[1], text=True)
+    patient, pbft, *_ = json.loads(output)
+    assert (patient["engine"], patient["profile"]) == ("patient-pbft", "paper")
+    assert patient["replaced_leaders"] == pbft["replaced_leaders"] == 1
+    assert patient["commit_ms"] > pbft["commit_ms"]  # It waits longer for the silent leader.

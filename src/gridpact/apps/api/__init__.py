@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     from gridpact.apps.api.audits import audit
     from gridpact.apps.api.clearing import Clearing, clear_auction
     from gridpact.apps.api.consensus import simulate_consensus, simulate_delegates
+    from gridpact.apps.api.consensus_variants import compare_consensus
     from gridpact.apps.api.markets import clear
     from gridpact.apps.api.microgrids import clear_microgrids, load_microgrids
     from gridpact.apps.api.outsourcing import outsource
@@ -25,12 +26,14 @@ if TYPE_CHECKING:
     from gridpact.apps.api.verification import ProvedBill, ProvedCarbon, verify_bill, verify_carbon
     from gridpact.markets.order_book.simulated.strategies import LastResult, Quote, QuoteContext
     from gridpact.markets.plugin.book import OrderBook
+    from gridpact.papers.loop_comparison import ConsensusComparison
 else:
     __getattr__, __dir__ = export_lazily(__name__)
 
 __all__ = [
     "CarbonTrace",
     "Clearing",
+    "ConsensusComparison",
     "LastResult",
     "Manifest",
     "OrderBook",
@@ -46,6 +49,7 @@ __all__ = [
     "clear",
     "clear_auction",
     "clear_microgrids",
+    "compare_consensus",
     "convert_units",
     "load_microgrids",
     "member_env",
