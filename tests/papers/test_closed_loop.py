@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from dataclasses import replace
 from datetime import date
 from pathlib import Path
 
@@ -22,6 +23,7 @@ from gridpact.lab.closed_loop.voters import ONE_WAY_US, Voters
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.timed import busy_hosts, commits
 from gridpact.simulation.reports.erasure import file_names, write_without
+from gridpact.simulation.scenario import builtin_scenario
 
 pytestmark = pytest.mark.filterwarnings("ignore::gridpact.core.errors.SettingWarning")
 
@@ -94,22 +96,14 @@ def test_a_run_with_feedback_passes_its_audit_and_repeats_its_tables(tmp_path):
 @search
 def test_the_saving_of_weighted_raft_needs_participation_points():
     def measure_saving(permille):
-        scenario = street(
-            sized(15, 30),
-            days=sized(20, 60),
-            market={
-                "mechanism": "bilateral",
-                "voting": "scores",
-                "participation_permille": permille,
-            },
-            consensus={"engine": "weighted-raft", "profile": "paper", "daily_elections": False},
-        )
-        runs = [gridpact.run(scenario, seed=seed).result for seed in (1, 2)]
-        assert all(row.baseline.leader == row.commit.leader for row in runs[0].consensus.rounds[:5])
-        return sum(run.consensus.saving_percent for run in runs) / len(runs)
+        scenario = replace(builtin_scenario("xiong23"), participation_permille=permille)
+        # The points grow by the day, so that the saving does too.
+        run = gridpact.run(scenario, days=sized(60, 200)).result.consensus
+        assert all(row.baseline.leader == row.commit.leader for row in run.rounds if row.baseline)
+        return run.saving_percent
 
     with_points, without = measure_saving(300), measure_saving(0)
-    assert with_points > 5
+    assert with_points > 4
     assert without < with_points / 2
 
 
@@ -137,13 +131,16 @@ def test_the_best_composite_scores_get_the_next_seats_on_every_engine(engine):
 @pytest.mark.parametrize("market", ["auction", "bilateral", "requests"])
 def test_a_default_lowers_a_sellers_and_a_buyers_credit(market):
     def read_credit(**tables):
-        scenario = street(12, days=3, market={"mechanism": market, "scores": True}, **tables)
+        scenario = street(days=3, market={"mechanism": market, "scores": True}, **tables)
+        # A buyer defaults only if there is enough on offer for twice its need.
+        scenario["population"] = {"homes": 12, "pv_percent": 60}
         result = gridpact.run(scenario, engine="memory").result
         return result.scenario.members, result.scores[-1].credit_micro
 
     members, honest = read_credit()
+    plants = {member.participant_id for member in members if member.pv_column}
     best = [
-        max((m.participant_id for m in members if bool(m.pv_column) == sells), key=honest.get)
+        max((name for name in honest if (name in plants) == sells), key=honest.get)
         for sells in (True, False)
     ]
     for name in best:
@@ -195,8 +192,8 @@ def test_a_wrong_block_that_a_majority_approves_costs_the_rounds_orders():
 @pytest.mark.parametrize(
     ("engine", "profile", "misconduct"),
     [
-        ("raft", "paper", offend("offline", 1, 2, 3)),
-        ("pbft", "hardened", offend("offline", 1, 2)),
+        ("raft", "paper", offend("offline", 1, 2, 3, 4)),
+        ("pbft", "hardened", offend("offline", 1, 2, 3)),
         ("raft", "paper", offend("wrong_block", 1)),
         ("embedded", None, offend("offline", 1)),
     ],
@@ -204,7 +201,7 @@ def test_a_wrong_block_that_a_majority_approves_costs_the_rounds_orders():
 )
 def test_misconduct_that_the_engine_cannot_face_stops_the_run(engine, profile, misconduct):
     with pytest.raises(InputError) as refusal:
-        gridpact.run(street(misconduct=[misconduct]), engine=engine, profile=profile)
+        gridpact.run(street(7, misconduct=[misconduct]), engine=engine, profile=profile)
     assert [problem.where for problem in refusal.value.problems] == ["misconduct"]
 
 

@@ -58,7 +58,7 @@ class Offence(StrEnum):
     """The ways in which a simulated member can misbehave."""
 
     DEFAULT = "default"
-    """It contracts about twice the energy that it delivers or takes."""
+    """It delivers half of what it has sold, and orders twice what it needs."""
     OFFLINE = "offline"
     """Its voter does not run, although it still trades."""
     WRONG_BLOCK = "wrong_block"

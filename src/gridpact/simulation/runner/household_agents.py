@@ -88,12 +88,19 @@ class HouseholdAgents:
         """Let each member feed in this much of its curtailed sales when a slot is delivered."""
         self._population.exempt_wh[:, index] = exempt_wh
 
-    def _overstate_wh(self, energy_wh: Sequence[int]) -> list[int]:
-        """Return the energy that each member promises, which is twice as much if it defaults."""
-        promised_wh = list(energy_wh)
+    def _overstate_demand(self, net_wh: Sequence[int]) -> list[int]:
+        """Return the members' net energy, with twice the demand for each buyer that defaults."""
+        stated_wh = list(net_wh)
         for row in self._defaulters:
-            promised_wh[row] *= 2
-        return promised_wh
+            stated_wh[row] += min(0, net_wh[row])
+        return stated_wh
+
+    def _cap_deliveries(self, sold_wh: Sequence[int]) -> dict[int, int]:
+        """Return the feed-in of each seller that defaults, by row: half of what it has sold.
+
+        If it offered more instead, it might only gain a larger share of a scarce demand.
+        """
+        return {row: sold_wh[row] // 2 for row in self._defaulters if sold_wh[row] > 0}
 
     def _get_suppliers(self, index: int) -> SupplierPrices | None:
         """Return the members' prices in a slot, or None if all have the scenario's tariff."""

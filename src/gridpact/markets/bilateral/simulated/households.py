@@ -333,9 +333,7 @@ class BilateralAgents(HouseholdAgents):
         """Execute the households' schedules, as far as the line limits allow."""
         expected_wh = self._expected_wh
         positions = Positions(expected_wh, expected_wh, self._cut_wh(cuts), self._contracted_wh)
-        # A seller that offered more might find no further buyer, so it withholds energy instead.
-        sold_wh = {row: self._contracted_wh[row] for row in self._defaulters}
-        caps_wh = {row: energy_wh // 2 for row, energy_wh in sold_wh.items() if energy_wh > 0}
+        caps_wh = self._cap_deliveries(self._contracted_wh)
         return self._population.deliver(index, self._expected_wh, positions, caps_wh)
 
     def outcome(self) -> AgentResults:

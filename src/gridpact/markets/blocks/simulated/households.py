@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, Slot, SlotPrices, TradeCut
     from gridpact.ledger.rules.genesis import Market
     from gridpact.markets.blocks.book import Book
-    from gridpact.node.client.submitter import TransactionRequest
+    from gridpact.node.client.submitter import SubmissionOutcome, TransactionRequest
     from gridpact.simulation.agents.home_state import Run
     from gridpact.simulation.runner.outbox import Outbox
 
@@ -79,10 +79,14 @@ class BlockAgents(HouseholdAgents):
         today = slice(self._today.start, self._today.stop)
         slots = self._slots[today]
         loads = self._list_block_loads()
-        placed = await self._place(loads)
+        outcomes = await self._place(loads)
         book, choice = cast("tuple[Book, Choice]", await self._outbox.solve(slots[0]))
         await self._outbox.advance(slots[0], Phase.CLEARED)
         self._days.append(_result(slots, book, choice))
+        placed = {
+            (self._members[load.row].participant_id, outcome.nonce): load
+            for load, outcome in zip(loads, outcomes, strict=True)
+        }
         for entry in choice.accepted:
             load = placed[book.senders[entry.block]]
             begin = load.first + entry.later_slots
@@ -115,11 +119,11 @@ class BlockAgents(HouseholdAgents):
                 loads.append(_BlockLoad(row, run, candidate_slots[0] - today.start, order))
         return loads
 
-    async def _place(self, loads: Sequence[_BlockLoad]) -> dict[tuple[str, int], _BlockLoad]:
+    async def _place(self, loads: Sequence[_BlockLoad]) -> list[SubmissionOutcome]:
         """Submit a block order per deferrable load, and quotes for the homes' other net energy.
 
         Returns:
-            The loads, by sender and nonce of their blocks.
+            A list that has the outcome of each block once the gate has closed.
         """
         members = self._members
         planned_wh = self._population.planned_wh(self._today.start, self._today.stop)
@@ -160,11 +164,10 @@ class BlockAgents(HouseholdAgents):
             self._write(sender, Kind.BLOCK_ORDER, load.first, load.order)
             for sender, load in zip(senders, loads, strict=True)
         ]
-        outcomes = (await self._outbox.submit(signed + blocks))[len(signed) :]
-        return {
-            (sender, outcome.nonce): load
-            for sender, outcome, load in zip(senders, outcomes, loads, strict=True)
-        }
+        outcomes: list[SubmissionOutcome] = []
+        await self._outbox.hold(signed, lambda _: None)  # Quotes may be rejected.
+        await self._outbox.hold(blocks, outcomes.append)
+        return outcomes
 
     def _write(self, sender: str, kind: Kind, first: int, payload: Wire) -> TransactionRequest:
         start_s = self._slots[self._today.start + first].start_s

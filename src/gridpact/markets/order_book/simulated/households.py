@@ -75,7 +75,7 @@ class OrderBookAgents(HouseholdAgents):
         slot = self._slots[index]
         self._expected_wh = self._population.orders_wh(index)
         wanted_wh = self._strategies.choose_orders(index, self._prices[index], self._expected_wh)
-        wanted_wh = self._overstate_wh(wanted_wh)
+        wanted_wh = self._overstate_demand(wanted_wh)
         self._traded_wh = [0] * len(self._members)
         trades: list[Trade] = []
         for gate in range(self._orders.gates):
@@ -110,7 +110,8 @@ class OrderBookAgents(HouseholdAgents):
         matched_wh = self._ordered_wh if self._shared else self._traded_wh
         firm_wh = None if self._shared else matched_wh
         positions = Positions(self._ordered_wh, matched_wh, self._cut_wh(cuts), firm_wh)
-        delivered = self._population.deliver(index, self._expected_wh, positions)
+        caps_wh = self._cap_deliveries(self._traded_wh)
+        delivered = self._population.deliver(index, self._expected_wh, positions, caps_wh)
         self._strategies.record_slot(self._ordered_wh, self._trades, delivered.net_wh)
         return delivered
 

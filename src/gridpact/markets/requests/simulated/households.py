@@ -118,7 +118,7 @@ class RequestAgents(HouseholdAgents):
         parts_wh = {
             row: turns.part_wh(gate, max(0, -expected))
             for row, (turns, expected) in enumerate(
-                zip(self._schedules, self._overstate_wh(self._expected_wh), strict=True)
+                zip(self._schedules, self._overstate_demand(self._expected_wh), strict=True)
             )
         }
         if not band:
@@ -142,7 +142,7 @@ class RequestAgents(HouseholdAgents):
 
         Source: [CESDT23], section 2, step 5. Ours: the normal distribution.
         """
-        left_wh = self._overstate_wh(self._expected_wh)
+        left_wh = list(self._expected_wh)
         for trade in trades:
             left_wh[trade.seller] -= trade.energy_wh
         band, suggested = band_of(self._tariffs[index], self._payer), call.suggested_micro_per_kwh
@@ -212,11 +212,12 @@ class RequestAgents(HouseholdAgents):
         matched_wh, lost_wh = list(self._expected_wh), self._cut_wh(cuts)
         for row, (expected, sold) in enumerate(zip(self._expected_wh, self._sold_wh, strict=True)):
             if expected > 0 and self._config.spill:
-                lost_wh[row] += max(0, expected - sold)
+                lost_wh[row] += expected - sold
             elif expected > 0:  # Unsold energy stays in the battery, up to its capacity.
-                matched_wh[row] = min(sold, expected)
+                matched_wh[row] = sold
         positions = Positions(self._expected_wh, matched_wh, lost_wh)
-        return self._population.deliver(index, self._expected_wh, positions)
+        caps_wh = self._cap_deliveries(self._sold_wh)
+        return self._population.deliver(index, self._expected_wh, positions, caps_wh)
 
     def outcome(self) -> AgentResults:
         """Return the gate results, the households' results and the forecast accuracy."""
