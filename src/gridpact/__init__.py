@@ -23,6 +23,7 @@ if TYPE_CHECKING:
         Quote,
         QuoteContext,
         Result,
+        Standing,
         SweepGains,
         audit,
         clear,
@@ -46,7 +47,6 @@ if TYPE_CHECKING:
     )
     from gridpact.apps.api.community import Community
     from gridpact.apps.client.member import MemberClient
-    from gridpact.core.model.consensus_policy import Standing
 else:
     __getattr__, __dir__ = export_lazily(__name__)
 

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from gridpact.apps.api.training.factories import member_env, parallel_env
     from gridpact.apps.api.units import convert_units
     from gridpact.apps.api.verification import ProvedBill, ProvedCarbon, verify_bill, verify_carbon
+    from gridpact.core.model.consensus_policy import Standing
     from gridpact.markets.order_book.simulated.strategies import LastResult, Quote, QuoteContext
     from gridpact.markets.plugin.book import OrderBook
     from gridpact.papers.loop_comparison import ConsensusComparison
@@ -43,6 +44,7 @@ __all__ = [
     "Quote",
     "QuoteContext",
     "Result",
+    "Standing",
     "SweepGains",
     "audit",
     "choose_scenario",

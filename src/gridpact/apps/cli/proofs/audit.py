@@ -82,7 +82,7 @@ def audit(
     differs. With several validators it also names unusual bookings and open change notices, which
     are no violations.
 
-    Example: `gridpact ledger audit out/demo/ledger --scenario rural-day`
+    Example: `gridpact ledger audit out/demo/ledger --scenario five-papers`
     """
     from gridpact.ledger.kernel.check_code import digits_from
     from gridpact.node import audit_ledger
@@ -286,8 +286,8 @@ def prove(
 
     Choose exactly one of --bill, --carbon, --use, --state, --tx and --decision.
 
-    Example: `gridpact ledger prove out/demo/ledger --bill h0-a-008 -o bill.proof` or
-    `gridpact ledger prove out/demo/ledger --carbon h0-a-008 -o carbon.proof`
+    Example: `gridpact ledger prove out/demo/ledger --bill home-8 -o bill.proof` or
+    `gridpact ledger prove out/demo/ledger --carbon home-8 -o carbon.proof`
     """
     from gridpact.ledger.app.proof_values import with_genesis
     from gridpact.node import prove_bill, prove_state, prove_transaction

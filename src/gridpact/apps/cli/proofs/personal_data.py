@@ -30,7 +30,7 @@ def export(
     Keep the file private: it contains the salts and the secret that open the participant's
     commitments.
 
-    Example: `gridpact ledger export h0-a-008 out/demo/ledger -o h0-a-008.json`
+    Example: `gridpact ledger export home-8 out/demo/ledger -o home-8.json`
     """
     from gridpact.node import export_participant
 
@@ -60,7 +60,7 @@ def forget(
     the scenario's seed, and on a stopped validator once a community has closed the account; there
     the seed is not used.
 
-    Example: `gridpact ledger forget h0-a-008 out/demo/ledger --seed 7`
+    Example: `gridpact ledger forget home-8 out/demo/ledger --seed 1`
     """
     from gridpact.core.model import LineKind
     from gridpact.node import forget_participant
