@@ -133,7 +133,7 @@ def test_the_readme_has_one_example_of_each_page(key):
         ("gridpact study tracing", "study"),  # the group is missing
         ("gridpact market clear requests FILE", "requests"),
         ("gridpact lab study carbon", "carbon"),
-        ("gridpact run --verbose", "--verbose"),
+        ("gridpact run --loud", "--loud"),
         ("gridpact run --market barter", "barter"),
         ("gridpact run examples/papers/none.toml", "examples/papers/none.toml"),
         ("gridpact market outsource FILE --providers honest,lazy", "honest,lazy"),

@@ -194,7 +194,7 @@ def choose_scenario(
     if all_problems:
         raise InputError(all_problems)
     if not _is_market_input(scenario, market):  # Such an input has no version to raise.
-        note_old_version(chosen.version)
+        note_old_version(chosen.version, chosen.name)
     policy = chosen.certificates
     if certificates is not None:
         scheme = SCHEMES[certificates]

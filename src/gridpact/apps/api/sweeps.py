@@ -163,7 +163,7 @@ def _run_sweep(
             content = read_toml(file)
         variants = read_variants(file, content, grid, _read_scenario)
         if "version" not in grid:
-            note_old_version(content["version"])
+            note_old_version(content["version"], content.get("name", ""))
         if folder is not None:
             stack.enter_context(lock_folder(folder))
         table = SweepTable(None if folder is None else folder / FILE, list(grid))

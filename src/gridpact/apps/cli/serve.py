@@ -218,7 +218,7 @@ def _serve_scenario(file: Path, speed: int, begin: int, place: Place) -> None:
 
     clock_at = partial(RunningClock, speed=speed)
     scenario = load_scenario(file)
-    note_old_version(scenario.version)
+    note_old_version(scenario.version, scenario.name)
     site = live_site(file.with_suffix(".live"), scenario, clock_at, begin)
     typer.echo(f"{site.name} trades: {place.address}")
     serve_site(site, place)

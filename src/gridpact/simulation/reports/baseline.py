@@ -189,12 +189,6 @@ def collect_baseline_facts(result: RunResult) -> dict[str, str]:
         for name in ("import_peak_w", "import_peak_without_market_w")
     )
     facts["Peak import"] = f"{peak_kw} kW, without the market {baseline_kw} kW"
-    saving_nano = figures["total_nano"] - figures["at_tariffs_nano"]
-    saving = money_with_code(saving_nano, result.scenario.currency, signed=True)
-    facts["Same readings"] = (
-        f"{saving} against the grid's tariffs; unlike the gain, this ignores that the readings "
-        f"of {counted(len(result.changed_members), 'member')} differ without the market"
-    )
     return facts | compare_homes(*homes)
 
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from gridpact.core.model import RunResult
 from gridpact.ledger.rules.keys import credit_key
+from gridpact.simulation.reports.papers import PAPER_MARKETS
 
 PROGRAM = "gridpact"
 NO_LEDGER = (
@@ -54,6 +55,15 @@ def sharing_command(result: RunResult) -> Command | None:
     return Command(
         f"See what this market adds to plain sharing{day}", (*filter(None, words), markets)
     )
+
+
+def paper_markets_command(result: RunResult, program: str = PROGRAM) -> Command | None:
+    """Return the command that compares the papers' markets; None without a scenario file."""
+    if (path := result.scenario.argument) is None:
+        return None
+    markets = f"--market {','.join(PAPER_MARKETS)}"
+    words = filter(None, (program, "compare markets", path and shlex.quote(path), markets))
+    return Command("Compare the papers' four markets", tuple(words))
 
 
 def checking_commands(result: RunResult, program: str = PROGRAM) -> list[Command]:

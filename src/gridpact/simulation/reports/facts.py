@@ -1,6 +1,6 @@
 """Key figures of a run, as shown both in the terminal and in `report.md`."""
 
-from gridpact.core.model import CertificateResult, RunResult
+from gridpact.core.model import CertificateResult, LineKind, RunResult
 from gridpact.core.text.amounts import (
     count_text,
     counted,
@@ -14,7 +14,8 @@ from gridpact.core.text.amounts import (
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.times import days_text
 from gridpact.simulation.reports.baseline import collect_baseline_facts
-from gridpact.simulation.reports.consensus import describe_consensus
+from gridpact.simulation.reports.changes import PENALTIES
+from gridpact.simulation.reports.consensus import collect_consensus_facts
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.page.allowance_section import allowances_sentence
 from gridpact.simulation.reports.physics import (
@@ -23,6 +24,7 @@ from gridpact.simulation.reports.physics import (
     carbon_sentence,
     carbon_totals,
     credits_sentence,
+    describe_spot_check,
     grid_totals,
     is_naive_forecast,
     shortfalls_text,
@@ -32,18 +34,15 @@ from gridpact.simulation.reports.totals import elapsed_s, refusals_text, totals_
 DOT = "\N{MIDDLE DOT}"
 
 
-def heading_of(result: RunResult) -> str:
+def heading_of(result: RunResult, *, is_short: bool = False) -> str:
     """Return a heading with the scenario, days, member count, slot count and engine."""
     scenario, run = result.scenario, result.consensus
-    return f" {DOT} ".join(
-        (
-            scenario.name,
-            days_text(result),
-            counted(len(scenario.members), "member"),
-            counted(len(result.slots), "slot"),
-            f"{run.protocol} ({run.profile}), simulated" if run else f"{result.engine} engine",
-        )
-    )
+    members = counted(len(scenario.members), "member")
+    size = (days_text(result), members, counted(len(result.slots), "slot"))
+    if is_short:
+        size = (counted(scenario.days, "day"), members, scenario.mechanism)
+    engine = f"{run.protocol} ({run.profile}), simulated" if run else f"{result.engine} engine"
+    return f" {DOT} ".join((scenario.name, *size, engine))
 
 
 def facts_of(result: RunResult) -> dict[str, str]:
@@ -108,10 +107,17 @@ def _collect_physical_facts(result: RunResult) -> dict[str, str]:
             skill = real_text(100 * errors.skill, 1, signed=True)
             naive = real_text(errors.naive_mae_wh, 1)
             facts["Forecast"] += f", naive {naive} Wh; skill {skill}{NO_BREAK}%"
-    if result.credits:
-        change = sum(credit.note.change.total_nano for credit in result.credits)
+    # Fines and premiums also follow a bill on a credit note, but they have facts of their own.
+    additions = PENALTIES | {LineKind.PREMIUM}
+    corrections = [
+        credit
+        for credit in result.credits
+        if not credit.lines or any(line.kind not in additions for line in credit.lines)
+    ]
+    if corrections:
+        change = sum(credit.note.change.total_nano for credit in corrections)
         facts["Corrections"] = (
-            f"{credits_sentence(result)}, by "
+            f"{credits_sentence(corrections)}, by "
             f"{money_with_code(change, result.scenario.currency, signed=True)} in total"
         )
     return facts
@@ -155,8 +161,12 @@ def _collect_ledger_facts(result: RunResult) -> dict[str, str]:
     grid = f", power flow {seconds_text(timings['grid'])}" if timings.get("grid") else ""
     ledger = result.ledger
     blocks = "none" if ledger.path is None else counted(ledger.height, "block")
-    return {
-        **({"Consensus": describe_consensus(result.consensus)} if result.consensus else {}),
+    facts = collect_consensus_facts(result, result.consensus) if result.consensus else {}
+    if result.spot_check:
+        facts["Spot check"] = describe_spot_check(result.spot_check)
+    if result.anchoring:
+        facts["Anchoring"] = f"{counted(result.anchoring.blocks, 'block')} on a parent chain"
+    return facts | {
         "Ledger": f"{blocks}, {counted(ledger.transactions, 'transaction')}; "
         f"{refusals_text(result)}",
         **({"Market root": ledger.market_state_root} if ledger.path is not None else {}),

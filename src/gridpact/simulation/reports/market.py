@@ -167,12 +167,14 @@ class MarketReport:
         return joined(winners, " ", left_out) if left_out else winners
 
     def off_bill_text(self) -> str:
-        """Restate gains and losses with the money that is on no bill; empty if there is none."""
+        """Restate gains and losses with the money that is on no bill; empty if unchanged."""
         if not describe_off_bill_money(self.result, with_premiums=self.gains_omit_premiums):
             return ""
         costs_nano = sum_off_bill_costs_nano(self.result, with_premiums=self.gains_omit_premiums)
         net_nano = {name: nano - costs_nano[name] for name, nano in self.gains_nano().items()}
         winners = text_of(winners_headline(net_nano, self.member, self.currency))
+        if winners == text_of(winners_headline(self.gains_nano(), self.member, self.currency)):
+            return ""
         return (
             "Including these amounts, and compared with the same members without a market, "
             f"allowances or certificates: {winners[0].lower()}{winners[1:]}"

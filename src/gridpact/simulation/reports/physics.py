@@ -2,12 +2,13 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from math import isnan
+from math import isclose, isnan
 
 import polars as pl
 
-from gridpact.core.model import Forecasting, RunResult
+from gridpact.core.model import CreditResult, Forecasting, RunResult
 from gridpact.core.model.grid import LimitKind, Violation
+from gridpact.core.model.outside_checks import SpotCheck
 from gridpact.core.registry import MARKETS, Feature
 from gridpact.core.text.amounts import counted, energy_text, fixed, real_text
 from gridpact.core.text.formatting import NO_BREAK
@@ -22,6 +23,8 @@ from gridpact.simulation.reports.export.tables import START, frame_of
 from gridpact.simulation.reports.timeline import LOADING
 
 NOMINAL_PU = 1.0
+SAME_CARBON = 1e-6
+"""Relative difference up to which two traces agree; the masks cost a few digits."""
 
 NO_CURTAILMENT = "nothing; this market does not curtail"
 
@@ -234,16 +237,11 @@ def forecast_sentence(result: RunResult) -> str:
     return f"{words}, {percent} {'less' if errors.skill > 0 else 'more'} than that of {yardstick}."
 
 
-def credits_sentence(result: RunResult) -> str:
-    """Say how many bills were corrected after they were issued; empty when none was."""
-    if not result.credits:
-        return ""
-    members = {credit.participant_id for credit in result.credits}
-    return (
-        f"{counted(len(result.credits), 'bill')} of {counted(len(members), 'member')} "
-        f"{'was' if len(result.credits) == 1 else 'were'} corrected after "
-        f"{'it was' if len(result.credits) == 1 else 'they were'} issued"
-    )
+def credits_sentence(notes: Sequence[CreditResult]) -> str:
+    """Say how many bills were corrected after they were issued."""
+    members = {credit.participant_id for credit in notes}
+    verb = "was corrected after it was" if len(notes) == 1 else "were corrected after they were"
+    return f"{counted(len(notes), 'bill')} of {counted(len(members), 'member')} {verb} issued"
 
 
 def shortfalls_text(result: RunResult) -> str:
@@ -297,6 +295,16 @@ def carbon_sentence(totals: CarbonTotals) -> str:
     return (
         f"traced {mass_text(totals.load_ug)} for members' consumption "
         f"({intensity_text(totals.load_ug, totals.load_wh)}), {other_flows}{by_contract}"
+    )
+
+
+def describe_spot_check(check: SpotCheck) -> str:
+    """Say whether providers confirmed the run's own trace of one slot, and how many cheated."""
+    is_same = isclose(check.outsourced_t_per_h, check.traced_t_per_h, rel_tol=SAME_CARBON)
+    caught = sum(row.is_blacklisted for row in check.providers)
+    return (
+        f"One slot was traced again under masks, with {'the same' if is_same else 'another'} "
+        f"result, and the check blacklisted {caught} of {counted(len(check.providers), 'provider')}"
     )
 
 

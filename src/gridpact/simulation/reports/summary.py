@@ -33,7 +33,9 @@ def run_json(result: RunResult, report_path: Path | None) -> dict[str, object]:
         "seed": scenario.seed,
         "market": scenario.mechanism,
         "engine": result.engine,
-        "consensus": result.consensus and summarize_consensus(result.consensus),
+        "consensus": result.consensus and summarize_consensus(result, result.consensus),
+        "anchoring": result.anchoring and asdict(result.anchoring),
+        "spot_check": _summarize_spot_check(result),
         "days": scenario.days,
         "slots": len(result.slots),
         "participants": len(scenario.members),
@@ -78,6 +80,12 @@ def _summarize_grid(result: RunResult) -> dict[str, object] | None:
     if totals is None or result.grid is None:
         return None
     return {"network": result.grid.reference, **{name: getattr(totals, name) for name in OF_GRID}}
+
+
+def _summarize_spot_check(result: RunResult) -> dict[str, object] | None:
+    if (check := result.spot_check) is None:
+        return None
+    return asdict(check) | {"providers": [asdict(row) for row in check.providers]}
 
 
 def _summarize_origins(result: RunResult) -> dict[str, int] | None:

@@ -12,12 +12,14 @@ from gridpact.core.text.amounts import count_text, kwh_text, mean_price_text
 from gridpact.core.text.formatting import MINUS, NO_BREAK
 from gridpact.core.text.markup import text_of
 from gridpact.core.text.times import start_text, zone_of
-from gridpact.simulation.reports.commands import PROGRAM, checking_commands
+from gridpact.simulation.reports.commands import PROGRAM, checking_commands, paper_markets_command
 from gridpact.simulation.reports.facts import DOT, facts_of, heading_of
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.names import labels_of
-from gridpact.simulation.reports.physics import describe_overload
-from gridpact.simulation.reports.winners import ends_text, sides_of
+from gridpact.simulation.reports.off_bill import describe_off_bill_money
+from gridpact.simulation.reports.papers import get_joint_loop, list_steps
+from gridpact.simulation.reports.physics import describe_overload, grid_totals
+from gridpact.simulation.reports.winners import describe_gain, ends_text, sides_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -31,14 +33,69 @@ NARROWEST = 10
 """Minimum width of the text beside a label."""
 REMARKS_SHOWN = 5
 """Maximum number of warnings printed; the HTML report has all of them."""
+MAIN_FACTS = (
+    *("Traded", "Contracts", "Requested", "Blocks", "Cleared", "Carbon"),
+    *("Median round", "Commits", "Failures", "Ledger"),
+)
+"""Labels of the facts that the short summary shows, unless it has the papers' results."""
+CAVEATS = ("Foresight", "Missed energy", "Too cold", "Late orders", "Corrections")
+"""Labels of the facts that qualify the results, and that every summary shows."""
 _ASCII = str.maketrans({MINUS: "-", NO_BREAK: " ", DOT: "-"})
 """Replacements for terminals without Unicode support."""
 _UNICODE = str.maketrans({NO_BREAK: " "})
 
 
 @dataclass(frozen=True, slots=True)
+class RunSummary:
+    """The main results of a run in about fifteen lines; print it like a `RunTable`."""
+
+    result: RunResult
+    report_path: Path
+    program: str = PROGRAM
+
+    def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
+        """Yield what ran, the gain, the main results, warnings and the next steps."""
+        result, paper = self.result, Terminal(console, options.max_width, options.encoding)
+        market = market_report(result)
+        yield paper.text(heading_of(result, is_short=True), "dim")
+        if overload := describe_overload(result):
+            yield paper.text(overload, "bold yellow")
+        if gains_nano := market.gains_nano():
+            gain, sides = describe_gain(gains_nano, market.member, market.currency)
+            excluded = describe_off_bill_money(result, with_premiums=market.gains_omit_premiums)
+            yield paper.text(gain, "bold")
+            yield from paper.hanging(Text(), f"{sides} {excluded}", 0)
+        yield Text()
+        rows = _list_main_results(result)
+        indent = max(len(label) for label, _ in rows) + GAP
+        for label, text in rows:
+            yield from paper.hanging(Text(label, "dim"), text, indent)
+        yield from _render_warnings(result.remarks, self.report_path, paper)
+        yield Text()
+        audit = checking_commands(result, self.program)[:1]
+        comparison = get_joint_loop(result) and paper_markets_command(result, self.program)
+        for command in [*audit, comparison] if comparison else audit:
+            yield paper.format_copyable(command.broken(options.max_width))
+        yield paper.format_copyable(f"Report: {self.report_path}")
+
+
+def _list_main_results(result: RunResult) -> list[tuple[str, str]]:
+    """Return the labels and texts of the short summary."""
+    facts, grid = facts_of(result), grid_totals(result)
+    rows = [(label, facts[label]) for label in MAIN_FACTS if label in facts]
+    if run := get_joint_loop(result):
+        rows = [(step.source, f"{step.value} {step.rest}") for step in list_steps(result, run)]
+    caveats = list(CAVEATS)
+    if grid and (grid.has_curtailed or grid.violations):
+        caveats.append("Curtailed")
+    if any(home.shortfalls for home in result.homes):
+        caveats.append("Homes")
+    return rows + [(label, facts[label]) for label in caveats if label in facts]
+
+
+@dataclass(frozen=True, slots=True)
 class RunTable:
-    """Summary of a run that rich can print at any width.
+    """Full summary of a run that rich can print at any width.
 
     Commands stay copyable because they are wrapped only between words, never inside a hash. Print
     with `crop=False` in case one is wider than the terminal.

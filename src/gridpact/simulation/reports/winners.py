@@ -59,6 +59,15 @@ def describe_net_gain(gains_nano: Mapping[str, int], noun: str, currency: str) -
     return joined(f"The {noun}s {verb} ", tag("b", amount), " in total.")
 
 
+def describe_gain(gains_nano: Mapping[str, int], noun: str, currency: str) -> tuple[str, str]:
+    """Return a sentence on the total gain and its baseline, and one on the winners and losers."""
+    gained, lost, _ = sides_of(gains_nano.values())
+    total = money_with_code(sum(gains_nano.values()), currency, signed=True)
+    winners = f"{count_text(len(gained))} of {counted(len(gains_nano), noun)} gained"
+    losers = f", and {count_text(len(lost))} lost" if lost else ""
+    return f"The gain over the same days without a market is {total}.", f"{winners}{losers}."
+
+
 def winners_headline(
     gains_nano: Mapping[str, int], noun: str, currency: str, why_none: str = ""
 ) -> Html:

@@ -10,7 +10,7 @@ from tests.unit.simulation.reports.conftest import LINE, slot
 
 from gridpact.apps.cli.output import trading_display
 from gridpact.core.model import FeePayer, RunResult, SharedEnergy
-from gridpact.simulation.reports.terminal import RunTable, slot_line
+from gridpact.simulation.reports.terminal import RunSummary, RunTable, slot_line
 
 
 def render_table(result: RunResult, width: int, encoding: str = "utf-8") -> str:
@@ -211,6 +211,18 @@ def test_a_run_without_them_has_no_such_lines(trading_run: RunResult) -> None:
     text = render_table(trading_run, 100)
     for label in ("Grid", "Curtailed", "Homes", "Forecast", "Corrections", "power flow"):
         assert label not in text
+
+
+def test_the_short_summary_has_one_hash_and_keeps_every_warning(full_run: RunResult) -> None:
+    out = io.StringIO()
+    Console(file=out, width=80).print(RunSummary(full_run, Path("out/report.html")), crop=False)
+    text = out.getvalue()
+    assert max(map(len, text.splitlines())) <= 80
+    assert len(text.splitlines()) < len(render_table(full_run, 80).splitlines()) - 15
+    assert full_run.ledger.record_hash in text
+    assert full_run.ledger.market_state_root not in text
+    for words in ("cannot carry the load", "0.120 kWh", "1 shortfall", *full_run.remarks[:1]):
+        assert words in " ".join(text.split())
 
 
 def test_slot_line_has_time_price_and_energies(full_run: RunResult) -> None:

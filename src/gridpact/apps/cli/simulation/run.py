@@ -25,6 +25,7 @@ LONG_RUN = 40_000
 
 
 def run(
+    context: typer.Context,
     scenario: Annotated[
         Path | None,
         typer.Argument(
@@ -81,6 +82,12 @@ def run(
             "--replace", help="Replace an earlier run in --out, with its ledger and pages."
         ),
     ] = False,
+    verbose: Annotated[
+        bool,
+        typer.Option(
+            "--verbose", "-v", help="Print all key figures, and commands that prove a bill."
+        ),
+    ] = False,
     as_json: Json = False,
 ) -> None:
     """Simulate a scenario's days of trading, and write the ledger and a report.
@@ -123,11 +130,13 @@ def run(
         return
     from rich.console import Console
 
-    from gridpact.simulation.reports.terminal import RunTable
+    from gridpact.simulation.reports.terminal import RunSummary, RunTable
     from gridpact.simulation.runner.stored_results import keep_ledgers_open
 
+    # The flag also counts before the command's name, where it turns on the log as well.
+    output = RunTable if verbose or context.find_root().params.get("verbose") else RunSummary
     with keep_ledgers_open():
-        Console().print(RunTable(result, target / "report.html", program()), crop=False)
+        Console().print(output(result, target / "report.html", program()), crop=False)
 
 
 def _suggest_sweep(path: Path, chosen: Scenario, overrides: dict[str, int | str | None]) -> None:

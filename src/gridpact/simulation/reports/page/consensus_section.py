@@ -1,108 +1,209 @@
-"""Section of the HTML report on the leaders and the cost of a run's simulated consensus."""
+"""Sections of the HTML report on the voters and the cost of a run's simulated consensus."""
 
 from collections import Counter
+from statistics import fmean, median_low
 from typing import TYPE_CHECKING
 
-from gridpact.core.text.amounts import count_text, fixed
+from gridpact.core.text.amounts import count_text, counted, fixed, real_text, seconds_text
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.ledger.settlement.score_parts import POINT_MICRO
-from gridpact.simulation.reports.consensus import compare_protocols
+from gridpact.core.units import MS_PER_S
+from gridpact.simulation.reports.consensus import (
+    US_PER_MS,
+    compare_protocols,
+    cost_text,
+    describe_late_orders,
+    describe_saving,
+    list_banned,
+    list_failures,
+    list_misbehaving_percent,
+    name_protocol,
+)
 from gridpact.simulation.reports.export.consensus_columns import CONSENSUS
-from gridpact.simulation.reports.export.tables import csv_text
 from gridpact.simulation.reports.names import labels_of, member_name
+from gridpact.simulation.reports.page.consensus_figures import commits_figure, scores_figure
 from gridpact.simulation.reports.page.elements import (
     Heading,
     Section,
     plot,
+    rest_note,
     saved_table,
     wide_table,
 )
-from gridpact.simulation.reports.page.plots import Figure, Spec, axis, escape_label, frame, title
+from gridpact.simulation.reports.page.seats import (
+    choose_colours,
+    list_seat_losses,
+    name_day,
+    render_member_stories,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Mapping
 
     from gridpact.core.model import RunResult
-    from gridpact.core.model.consensus_rounds import ConsensusDay, ConsensusRun
+    from gridpact.core.model.consensus_rounds import ConsensusRun
 
-COLOURS = ("#e69f00", "#0072b2", "#009e73", "#cc79a7", "#56b4e9", "#d55e00", "#8c6d31")
-"""One colour for each member that is drawn. They stay apart on a light and on a dark page."""
-NAMED_MAX = len(COLOURS)
-"""Number of members that a cell names and the plot draws; the CSV has all."""
+NAMED_MAX = 10
+"""Number of members that a cell names; the CSV has all."""
+LOSSES_SHOWN = 200
 PROFILES = {
     "paper": "our reading of its paper",
     "hardened": "our hardened version, which real validators run",
 }
-SCORES = {
-    "weighted-raft": "From the second day on, their scores of the day before weight their votes "
-    "and shorten their election timeouts.",
-    "score-dpos": "From the second day on, only those with the best composite scores of the day "
-    "before are delegates, and these propose in turn.",
-}
 BASELINES = {
-    "raft": "The baseline is Raft with equal votes. Both times depend on where each day's leader "
-    "sits, so another seed can reverse their order.",
+    "raft": "The baseline is Raft with equal votes and the same leader.",
     "dpos": "The baseline is our classic DPoS, which commits once every delegate has added two "
     "more blocks. Our reading of the paper omits the hashes that all delegates exchange, so it "
     "sends too few messages. The paper compares only the share of malicious delegates.",
     "pbft": "The baseline is our PBFT, which needs no bound on the delay of messages to be safe. "
     "Neither count includes the messages with which members send their bids.",
 }
-LIMITS = (
-    "Nothing fails in this replay, the voters execute no blocks and start afresh each day, and "
-    "consensus changed no trade and no score. The times are simulated, with our link delays of 5 "
-    "to 25 ms and unlimited bandwidth."
-)
+
+
+def describe_simulation(run: ConsensusRun) -> str:
+    """Say which parts of the consensus are simulated, and are not on the ledger."""
+    words = (
+        "The voters run on a simulated network, with our link delays of 5 to 25 ms and unlimited "
+        "bandwidth. They agree on each block's hash and execute nothing; one ledger then executes "
+        "the block."
+    )
+    return (
+        f"{words} That ledger has no bans, so an audit cannot check one." if run.elects else words
+    )
+
+
+def describe_protocols(run: ConsensusRun) -> str:
+    """Say which version of the protocol ran, and how far its baseline is comparable."""
+    protocol = f"The voters ran {name_protocol(run.protocol)} in {PROFILES[run.profile]}."
+    return f"{protocol} {BASELINES.get(run.baseline, '')}".rstrip()
+
+
+def describe_voters(result: RunResult, run: ConsensusRun) -> str:
+    """Say how the voters were chosen, and how many members were banned."""
+    last = run.next_election
+    words = f"The votes of all {len(last.weights)} voters count equally."
+    if run.elects:
+        words = (
+            f"Each day, the {len(last.weights)} best scores among {len(last.standings)} members "
+            "won a seat as delegate. "
+        )
+        ban = counted(result.scenario.consensus.ban_days, "day")
+        banned = counted(len(list_banned(run)), "member")
+        words += (
+            f"Failing as leader cost {banned} a ban of {ban}."
+            if list_banned(run)
+            else "Nobody was banned."
+        )
+    elif run.has_scores:
+        words = f"Each day, the scores of the {len(last.weights)} voters weighted their votes."
+    return words
+
+
+def _describe_misbehaviour(result: RunResult, run: ConsensusRun) -> str:
+    shares = list_misbehaving_percent(result, run)
+    if not any(shares):
+        return ""
+    first, mean, last = (
+        f"{real_text(share, 0)}{NO_BREAK}%" for share in (shares[0], fmean(shares), shares[-1])
+    )
+    return (
+        f" On average, {mean} of the voters were offline or proposed wrong blocks: {first} on the "
+        f"first day, and {last} on the last."
+    )
+
+
+def describe_commits(result: RunResult, run: ConsensusRun) -> str:
+    """Compare the cost of a round with the baseline's, and say what failed leaders cost."""
+    own, *others = compare_protocols(run)
+    against = "".join(f", and {name_protocol(row.protocol)} {cost_text(row)}" for row in others)
+    first = (
+        f"The voters committed {counted(len(run.rounds), 'round')} of transactions. In the median, "
+        f"{name_protocol(run.protocol)} needed {cost_text(own)}{against}."
+    )
+    sentences = [first]
+    if saving := describe_saving(run):
+        sentences.append(f"Over all compared rounds without a failure, it took {saving}.")
+    times_us: dict[str, dict[int, int]] = {}
+    for failure in list_failures(result, run).values():
+        times_us.setdefault(failure.cause, {}).update(
+            (row.round, row.commit.commit_us) for row in failure.rounds
+        )
+    for cause, times in times_us.items():
+        median = seconds_text(median_low(times.values()) / (US_PER_MS * MS_PER_S))
+        sentences.append(
+            f"A leader that {cause} was replaced in {counted(len(times), 'round')}, which then "
+            f"took about {median}."
+        )
+    if wrong := sum(row.commit.is_wrong for row in run.rounds):
+        sentences.append(f"Too few voters rejected {counted(wrong, 'wrong block')}.")
+    if late := describe_late_orders(result, run):
+        sentences.append(f"{late}.")
+    return " ".join(sentences)
 
 
 def consensus_sections(result: RunResult) -> list[Section]:
     """Return the section on the simulated consensus; none if the run had no profile."""
     if (run := result.consensus) is None:
         return []
-    labels = labels_of(result)
-    opening = (
-        f"After the run, {len(run.days[0].weights)} members committed its transactions on a "
-        f"simulated network with {run.protocol}, in {PROFILES[run.profile]}. "
-        + (SCORES.get(run.protocol, "") if run.has_scores else "Their votes count equally.")
-    )
-    figures = (leaders_figure(run, labels),) if run.has_scores else ()
+    stem, colours = result.scenario.name, choose_colours(result, run)
+    figures = [commits_figure(result, run, colours)]
+    parts = [tag("p", describe_commits(result, run)), plot(figures[0], stem)]
+    parts.append(tag("p", describe_protocols(run), class_="note"))
+    voters = describe_voters(result, run) + _describe_misbehaviour(result, run)
+    parts += [tag("h3", "The voters"), tag("p", voters)]
+    if run.has_scores:
+        figures.append(scores_figure(result, run, colours))
+        parts += [plot(figures[1], stem), render_member_stories(result, run, colours)]
+    body = joined(*parts, tag("p", describe_simulation(run), class_="note"))
+    return [Section("consensus", "Simulated consensus", body, tuple(figures))]
+
+
+def voters_section(result: RunResult) -> Section | None:
+    """Return the tables of each day's voters and of the protocols; None without a profile."""
+    if (run := result.consensus) is None:
+        return None
+    labels, losses = labels_of(result), list_seat_losses(result, run)
+    headings = [Heading("Day", holds="time"), Heading("Member", holds="words")]
+    headings.append(Heading("It lost its seat because", holds="words"))
+    rows = [
+        (name_day(result, loss.election), member_name(loss.member, labels), loss.reason)
+        for loss in losses[:LOSSES_SHOWN]
+    ]
     body = joined(
-        tag("p", opening),
-        *(plot(figure, result.scenario.name) for figure in figures),
         _tabulate_days(run, labels),
+        joined(tag("h3", "Lost seats"), wide_table("Lost seats", headings, rows)) if rows else "",
+        rest_note(LOSSES_SHOWN, len(losses), "tables/voters.parquet has all seats"),
         tag("h3", f"The median round among {len(run.days[-1].weights)} voters"),
-        tag("p", f"Both protocols had the same voters, links and rounds. {BASELINES[run.baseline]}")
-        if run.baseline
-        else Html(),
         _tabulate_protocols(run),
-        tag("p", LIMITS, class_="note"),
         saved_table(result, CONSENSUS),
     )
-    return [Section("consensus", "Simulated consensus", body, figures)]
-
-
-def _count_leads(day: ConsensusDay) -> Counter[str]:
-    return Counter(row.commit.leader for row in day.rounds)
+    return Section("voters", "Voters and rounds", body)
 
 
 def _tabulate_days(run: ConsensusRun, labels: Mapping[str, str]) -> Html:
-    def list_members(values: Iterable[tuple[str, str]]) -> str:
-        items = [joined(member_name(name, labels), f" ({value})") for name, value in values]
+    def list_members(counts: Counter[str]) -> str:
+        is_equal = set(counts.values()) == {1}
+        items = [
+            joined(member_name(name, labels), "" if is_equal else f" ({count_text(count)})")
+            for name, count in counts.most_common()
+        ]
         shown = [part for item in items[:NAMED_MAX] for part in (", ", item)][1:]
         return joined(*shown, f" and {len(items) - NAMED_MAX} more" if items[NAMED_MAX:] else "")
 
-    rows = []
-    for day in run.days:
-        leads = ((name, count_text(count)) for name, count in _count_leads(day).most_common())
-        ranked = Counter(day.scores_micro).most_common()
-        scores = list_members((name, fixed(score, POINT_MICRO, 1)) for name, score in ranked)
-        row = (day.day, count_text(len(day.weights)), list_members(leads))
-        rows.append((*row, scores or "none yet") if run.has_scores else row)
-    headings = [Heading("Day", holds="time"), Heading("Voters")]
-    headings.append(Heading("Leaders", "rounds", holds="words"))
-    if run.has_scores:
-        headings.append(Heading("Scores of the day before", "points", holds="words"))
-    return wide_table("Leaders of each day", headings, rows)
+    rows = (
+        (
+            day.day,
+            list_members(Counter(day.weights)),
+            list_members(Counter(row.commit.leader for row in day.rounds)),
+        )
+        for day in run.days
+    )
+    headings = [
+        Heading("Day", holds="time"),
+        Heading("Delegates" if run.elects else "Voters", "votes, unless 1 each", holds="words"),
+        Heading("Leaders", "rounds, unless 1 each", holds="words"),
+    ]
+    return wide_table("Voters and leaders of each day", headings, rows)
 
 
 def _tabulate_protocols(run: ConsensusRun) -> Html:
@@ -115,7 +216,7 @@ def _tabulate_protocols(run: ConsensusRun) -> Html:
     ]
     rows = (
         (
-            figures.protocol,
+            name_protocol(figures.protocol),
             count_text(figures.messages),
             fixed(figures.sent_bytes, 1000, 1),
             fixed(figures.commit_us, 1000, 1),
@@ -124,47 +225,3 @@ def _tabulate_protocols(run: ConsensusRun) -> Html:
         for figures in compare_protocols(run)
     )
     return wide_table("Cost of the median round", headings, rows)
-
-
-def leaders_figure(run: ConsensusRun, labels: Mapping[str, str]) -> Figure:
-    """Draw the scores with which each day began, above the rounds that each member led."""
-    leads = [_count_leads(day) for day in run.days]
-    totals = sum(leads, Counter[str]())
-    names = sorted(run.days[0].weights, key=lambda name: -totals[name])
-    days = [day.day for day in run.days]
-    data: list[Spec] = []
-    for name, colour in zip(names, COLOURS, strict=False):
-        label = escape_label(labels.get(name, name))
-        member: Spec = {"name": label, "legendgroup": colour, "x": days}
-        points = [
-            day.scores_micro[name] / POINT_MICRO if day.scores_micro else None for day in run.days
-        ]
-        line = {"type": "scatter", "mode": "lines+markers", "y": points, "showlegend": False}
-        bars = {"type": "bar", "y": [count[name] for count in leads], "yaxis": "y2"}
-        data += [
-            member | line | {"marker": {"color": colour, "size": 9}, "yhoverformat": ".1f"},
-            member | bars | {"marker": {"color": colour}},
-        ]
-    if rest := names[NAMED_MAX:]:
-        counts = [sum(count[name] for name in rest) for count in leads]
-        bars = {"type": "bar", "name": "others", "x": days, "y": counts, "yaxis": "y2"}
-        data.append(bars | {"marker": {"color": "@grid"}})
-    layout = frame()
-    layout["barmode"] = "stack"
-    layout["legend"] |= {"traceorder": "normal"}
-    layout["xaxis"] |= {"type": "category", "anchor": "y2", "title": title("billing day")}
-    layout["yaxis"] |= {"title": title("score of the day before"), "domain": [0.48, 1]}
-    lower = {"title": title("rounds led"), "domain": [0, 0.42], "fixedrange": True}
-    layout["yaxis2"] = axis() | lower
-    rows: list[list[int | float | str]] = [
-        [day.day, name, day.scores_micro.get(name, ""), day.weights.get(name, 0), count[name]]
-        for day, count in zip(run.days, leads, strict=True)
-        for name in sorted(names)
-    ]
-    return Figure(
-        name="leaders",
-        label="Scores of the members and the rounds that they led on each billing day",
-        data=data,
-        layout=layout,
-        csv=csv_text(["day", "participant", "score_micro", "weight", "rounds_led"], rows),
-    )

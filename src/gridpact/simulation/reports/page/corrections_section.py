@@ -47,7 +47,7 @@ def corrections_section(result: RunResult) -> Section | None:
     body = joined(
         tag(
             "p",
-            f"{credits_sentence(result)}: {market_report(result).corrected}{premiums}. The "
+            f"{credits_sentence(result.credits)}: {market_report(result).corrected}{premiums}. The "
             "original bills are unchanged, and a credit note records each correction.",
         ),
         wide_table("Credit notes", headings, rows[:NOTES_SHOWN]),

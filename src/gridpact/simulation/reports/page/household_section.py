@@ -20,6 +20,7 @@ from gridpact.simulation.reports.page.elements import (
     wide_table,
 )
 from gridpact.simulation.reports.page.plots import Figure, bars_of, one_panel, title
+from gridpact.simulation.reports.papers import get_joint_loop
 from gridpact.simulation.reports.timeline import Timeline
 
 SHORTFALLS_SHOWN = 50
@@ -60,7 +61,8 @@ def homes_section(result: RunResult, timeline: Timeline) -> Section | None:
     if not result.homes:
         return None
     moved = any(slot.stored_wh for slot in result.slots)
-    figures = (storage_figure(result, timeline),) if moved else ()
+    # A page that opens with the papers has this plot in the section on [CESDT23].
+    figures = (storage_figure(result, timeline),) if moved and not get_joint_loop(result) else ()
     words = f"{counted(len(result.homes), 'member')} can store energy or shift consumption in time."
     body = joined(
         tag("p", words),

@@ -14,6 +14,7 @@ from gridpact.simulation.reports.page.elements import (
     wide_table,
 )
 from gridpact.simulation.reports.page.plots import Figure, escape_label, frame, title
+from gridpact.simulation.reports.page.seats import choose_colours
 from gridpact.simulation.scenario.setting_effects import explain_unused_voting
 
 if TYPE_CHECKING:
@@ -33,9 +34,11 @@ def score_sections(result: RunResult) -> list[Section]:
             "A member's credit score is updated at the end of each billing day. It rises with "
             "fulfilled contracts and falls with unfulfilled ones."
         )
-        figure = credit_figure(result.scores, labels_of(result))
+        colours = choose_colours(result, result.consensus) if result.consensus else {}
+        figure = credit_figure(result.scores, labels_of(result), colours)
         sections.append(build_plot_section("credit", "Credit", words, figure, result.scenario.name))
-    if not result.scores or explain_unused_voting(result.engine):
+    # Simulated voters have a section of their own.
+    if result.consensus or not result.scores or explain_unused_voting(result.engine):
         return sections
     if result.scores[-1].delegates:
         return [*sections, _delegates(result)]
@@ -94,8 +97,10 @@ def _delegates(result: RunResult) -> Section:
     return Section("delegates", "Delegates", joined(tag("p", words), table))
 
 
-def credit_figure(scores: Sequence[RoundScores], labels: Mapping[str, str]) -> Figure:
-    """Draw the credit of a few members after each round."""
+def credit_figure(
+    scores: Sequence[RoundScores], labels: Mapping[str, str], colours: Mapping[str, str]
+) -> Figure:
+    """Draw the credit after each round, for the members with a colour or else for a few."""
     last = scores[-1].credit_micro
     order = sorted(last, key=lambda name: (-last[name], name))
     shown = order if len(order) <= DRAWN_MAX else order[: DRAWN_MAX // 2] + order[-DRAWN_MAX // 2 :]
@@ -108,11 +113,13 @@ def credit_figure(scores: Sequence[RoundScores], labels: Mapping[str, str]) -> F
             "type": "scatter",
             "mode": "lines+markers",
             "name": escape_label(labels.get(name, name)),
+            "meta": name,
+            "marker": {"color": colours.get(name)},
             "x": days,
             "y": [daily.credit_micro.get(name, 0) / POINT_MICRO for daily in scores],
             "hovertemplate": "%{y:.1f} points",
         }
-        for name in shown
+        for name in colours or shown
     ]
     rows: list[list[int | float | str]] = [
         [daily.day, name, daily.credit_micro[name], daily.score_micro[name]]

@@ -28,6 +28,7 @@ from gridpact.simulation.reports.page.elements import (
     small_table,
 )
 from gridpact.simulation.reports.page.plots import Figure
+from gridpact.simulation.reports.papers import AUTHORS
 from gridpact.simulation.reports.physics import describe_overload
 from gridpact.simulation.reports.totals import (
     Totals,
@@ -41,31 +42,29 @@ from gridpact.simulation.reports.winners import describe_net_gain, sides_of, win
 SHOWN_S = 0.0005
 """Shortest timing that is shown; a shorter one would round to 0 ms."""
 
-_AUTHORS = {
-    "AEPS22": "Wang et al. 2022",
-    "CESDT23": "Wang et al. 2023",
-    "WANG24": "Wang et al. 2024",
-    "XIONG23": "Xiong et al. 2023",
-}
-"""The papers that have a page in the manual and define a market, by citation key."""
 
-
-def opening(result: RunResult, market: MarketReport, parts: Sequence[Section]) -> Html:
-    """Render the page header with the gain in money, its baseline, and who gains and loses."""
-    scenario = result.scenario
+def render_header(result: RunResult, opening: Html, parts: Sequence[Section]) -> Html:
+    """Render the page header, with links to the sections."""
     links = (tag("a", part.title, href=f"#{part.name}") for part in parts)
     return tag(
         "header",
         tag(
             "div",
             tag("strong", "gridpact"),
-            tag("span", f"{scenario.name} \N{MIDDLE DOT} {days_text(result)}"),
+            tag("span", f"{result.scenario.name} \N{MIDDLE DOT} {days_text(result)}"),
             class_="masthead",
         ),
+        opening,
+        tag("nav", *links, aria_label="Parts of this page") if parts else Html(),
+    )
+
+
+def render_opening(result: RunResult, market: MarketReport) -> Html:
+    """Render the gain in money, its baseline, and who gains and loses."""
+    return joined(
         _render_gain(result, market) if market.gains_nano() else tag("h1", market.headline()),
         tag("p", _name_market(result), class_="lead"),
         tag("p", market.lead(), class_="lead"),
-        tag("nav", *links, aria_label="Parts of this page"),
     )
 
 
@@ -100,8 +99,8 @@ def _name_market(result: RunResult) -> Html:
     text = f". {listing.summary}."
     if listing.source.startswith("["):  # A user's own market cites nothing.
         key = listing.source[1:].partition("]")[0]
-        source = f"{_AUTHORS[key]} {listing.source}" if key in _AUTHORS else listing.source
-        topic = key.lower() if key in _AUTHORS else "sources"
+        source = f"{AUTHORS[key]} {listing.source}" if key in AUTHORS else listing.source
+        topic = key.lower() if key in AUTHORS else "sources"
         text += f" It is based on {source}; see "
         return joined(
             "Market: ", tag("strong", name), text, tag("code", f"gridpact manual {topic}"), "."

@@ -55,7 +55,7 @@ def test_a_day_is_traded_settled_and_audited(two_slots: Path, tmp_path: Path) ->
 
 
 def test_the_table_names_every_microgrid_and_how_to_check(two_slots: Path, tmp_path: Path) -> None:
-    done = call("run", two_slots, "--market", "microgrid", "--out", tmp_path / "out")
+    done = call("run", two_slots, "--market", "microgrid", "--out", tmp_path / "out", "-v")
     assert done.code == 0, done.err
     for word in ("mg1", "mg4", "2 of 2 slots cleared", f"gridpact ledger audit {tmp_path}"):
         assert word in done.out.replace(" \\\n ", "").replace("\n", "")

@@ -215,7 +215,7 @@ def test_a_scenario_from_meter_files_runs(tmp_path: Path) -> None:
     assert "has retail = 0.32, feed_in = 0.08, network_fee = 0.05 EUR per kWh" in made.out
     assert f"enter yours under [tariff] in {path}" in made.out
     assert call("validate", path.parent).code == 0
-    done = call("run", path.parent, "--days", 1, "--out", tmp_path / "out")
+    done = call("run", path.parent, "--days", 1, "--out", tmp_path / "out", "--verbose")
     assert done.code == 0, done.err
     said = " ".join(done.out.split())
     assert (

@@ -16,6 +16,7 @@ KEYS = {
     *("money_residual_nano", "certificates", "carbon", "market_state_root", "ledger"),
     *("timings_s", "receipts", "bytes", "report"),
     *("grid", "homes", "forecast", "credit_notes", "sources", "remarks", "version", "seed"),
+    *("anchoring", "spot_check"),
 }
 
 
@@ -198,8 +199,9 @@ def test_a_file_in_the_way_is_named(finished_run: Run, tmp_path: Path) -> None:
     assert "Traceback" not in done.err
 
 
-def test_the_summary_table_names_the_next_commands(finished_run: Run, tmp_path: Path) -> None:
-    done = call("run", finished_run.scenario, "--out", "out", cwd=tmp_path)
+@pytest.mark.parametrize("words", [("run", "--verbose"), ("--verbose", "run")])
+def test_the_full_summary_names_the_next_commands(finished_run: Run, tmp_path: Path, words) -> None:
+    done = call(*words, finished_run.scenario, "--out", "out", cwd=tmp_path)
     assert done.code == 0
     for word in (
         "gridpact ledger audit",
