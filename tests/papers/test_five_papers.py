@@ -36,6 +36,11 @@ def read_village(*, has_providers=False):
     return scenario
 
 
+def render(scenario):
+    run = gridpact.run(scenario)  # Its temporary ledger lasts as long as this object.
+    return report_page(run.result)
+
+
 def read_numbers(page, paper):
     """Return the numbers in the sentences on what a paper's part did in the run."""
     [words] = re.findall(rf'<section id="{paper}">.*?In this run(.*?)</p>', page, re.DOTALL)
@@ -44,7 +49,7 @@ def read_numbers(page, paper):
 
 @pytest.fixture(scope="module")
 def page():
-    return report_page(gridpact.run(read_village()).result)
+    return render(read_village())
 
 
 @pytest.fixture(scope="module")
@@ -71,8 +76,7 @@ def test_switching_a_part_off_changes_a_number_in_its_section(page, part):
     paper, switch_off = SWITCHES[part]
     scenario = read_village()
     switch_off(scenario)
-    without = report_page(gridpact.run(scenario).result)
-    assert read_numbers(without, paper) != read_numbers(page, paper)
+    assert read_numbers(render(scenario), paper) != read_numbers(page, paper)
 
 
 def test_the_masks_change_only_their_own_section(page, complete):
@@ -109,7 +113,7 @@ def test_the_page_draws_each_chart_once_and_keeps_each_members_colour(complete):
         }
         for name in ("scores", "member-carbon", "commits", "credit")
     }
-    assert colours == dict.fromkeys(colours, {choose_colours(result, result.consensus)[CHEAT]})
+    assert list(colours.values()) == 4 * [{choose_colours(result, result.consensus)[CHEAT]}]
 
 
 def test_only_the_failed_leader_loses_its_seat_through_a_ban(complete):

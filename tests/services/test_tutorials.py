@@ -37,7 +37,7 @@ def test_the_demo_day_prints_the_documented_figures(tmp_path):
     page = (DOCS / "tutorials/demo-day.md").read_text(encoding="utf-8")
     [excerpt] = [text for kind, _, text in BLOCK.findall(page) if kind == "text"]
     with shell_for_jobs(tmp_path) as run:
-        output = " ".join(run("gridpact run --out out/demo").split())
+        output = " ".join(run("gridpact run --out out/day --verbose").split())
         assert [line for line in excerpt.splitlines() if " ".join(line.split()) not in output] == []
         follow("tutorials/demo-day.md", tmp_path, run)
 

@@ -86,7 +86,7 @@ def scores_figure(result: RunResult, run: ConsensusRun, colours: Mapping[str, st
     scale = min(1.0, max(0.35, (FEW_DAYS / len(days)) ** 0.5))
     for mark, cases in marked.items():
         marker = {"symbol": MARKS[mark], "size": scale * {"default": 17, "banned": 13}.get(mark, 9)}
-        trace = {"mode": "markers", "name": mark, "legendgroup": mark, "hoverinfo": "skip"}
+        trace: Spec = {"mode": "markers", "name": mark, "legendgroup": mark, "hoverinfo": "skip"}
         placed = {"x": [days[n] for _, n in cases], "y": [points[name][n] for name, n in cases]}
         painted = marker | {"color": [colours[name] for name, _ in cases], "line": {"width": 0}}
         if MARKS[mark].endswith("open"):
