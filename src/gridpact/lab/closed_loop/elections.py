@@ -96,8 +96,8 @@ class Elections:
         def describe() -> str:
             return f"the score {self.score_name} for {standing.member}"
 
-        score = call_user_function(self._score, describe, standing)
-        if not isinstance(score, Real) or not 0 <= score <= SCORE_MAX:
+        score: object = call_user_function(self._score, describe, standing)
+        if not isinstance(score, Real) or not 0 <= float(score) <= SCORE_MAX:
             message = f"returned {show_value(score)}; return a number from 0 to {SCORE_MAX:.0e}"
             raise InputError([Problem(describe(), message)])
         return round(POINT_MICRO * float(score))

@@ -48,7 +48,7 @@ class ClosedLoop:
     """The `SimulatedVoters` of one run, whose first `voters` members are the candidates.
 
     Raises:
-        InputError: the scenario has too few members, or misconduct that the protocol cannot face.
+        InputError: the scenario has misconduct that the protocol cannot face.
     """
 
     def __init__(self, scenario: Scenario, protocol: str, profile: Profile, voters: int) -> None:
@@ -142,16 +142,15 @@ class ClosedLoop:
             commit = self._voters.commit(block)
         except NoQuorumError:
             seated = self._election.weights.keys()
-            faulty = self._list_offenders(Offence.OFFLINE) | self._list_offenders(
-                Offence.WRONG_BLOCK
-            )
+            faulty = self._list_offenders(Offence.OFFLINE)
+            faulty |= self._list_offenders(Offence.WRONG_BLOCK)
             message = (
                 f"on {self._today}, {len(seated & faulty)} of {len(seated)} voters are offline or "
                 f"propose wrong blocks, so {self._protocol} has no quorum; name fewer members"
             )
             raise InputError([Problem("misconduct", message)]) from None
         self._elections.ban(commit.replaced)
-        baseline = self._baseline and self._baseline.repeat(block, commit.leader)
+        baseline = self._baseline.repeat(block, commit.leader) if self._baseline else None
         return ConsensusRound(
             self._round_number, 0, self._today, None, "", len(items), len(block), commit, baseline
         )
