@@ -6,6 +6,7 @@ seeded and give the same numbers everywhere.
 """
 
 import json
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
@@ -44,8 +45,8 @@ from gridpact.papers.aeps22.microgrids.payments import (
 )
 from gridpact.papers.aeps22.microgrids.penalties import summarise_days
 from gridpact.papers.aeps22.microgrids.rolling_day import (
-    Clearing,
     Day,
+    alone_day,
     clear,
     rolling_day,
     unified_day,
@@ -155,7 +156,7 @@ def test_a_leaders_choice_in_one_hour_raises_its_gain_over_the_day(
     honest = rolling(PERFECT, 0)
     market = market_of(day())
     proof = with_chosen_plans(market, market.solve(), "mg2").certificate
-    first = Clearing(proof, 0, plan_of(proof, 4, PERIODS))
+    first = replace(honest.windows[0], certificate=proof, plan=plan_of(proof, 4, PERIODS))
     monkeypatch.setattr(
         "gridpact.papers.aeps22.microgrids.rolling_day.clear",
         lambda terms, bids: first if terms == day().terms else clear(terms, bids),
@@ -164,6 +165,21 @@ def test_a_leaders_choice_in_one_hour_raises_its_gain_over_the_day(
     saved = np.subtract(honest.costs_nano, chosen.costs_nano) / 1e9
     assert saved[MG2] == pytest.approx(47, abs=1)
     assert sum(saved) == pytest.approx(0, abs=0.01)
+
+
+def test_a_day_without_trade_costs_what_the_bargain_assumes() -> None:
+    alone = alone_day(day(), PERFECT, 0)
+    assumed = rolling(PERFECT, 0).windows[0].certificate.alone_cost_nano
+    assert alone.costs_nano == pytest.approx(assumed, abs=10**7)
+    assert not any(
+        own.sales or own.transfer_nano for slot in alone.slots for own in slot.agreements
+    )
+
+
+def test_every_hour_lowers_all_costs_equally() -> None:
+    for clearing in rolling(PERFECT, 0).windows:
+        share = clearing.first_surplus_nano / 4
+        assert clearing.first_gains_nano == pytest.approx([share] * 4, abs=3)
 
 
 def test_rolling_cuts_penalties_in_nine_of_ten_seeds() -> None:

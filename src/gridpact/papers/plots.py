@@ -115,7 +115,11 @@ def draw_bars(
             "name": series.name,
             "x": list(labels),
             "y": _plain(series.values),
-            "error_y": {"array": _plain(series.errors), "visible": bool(series.errors)},
+            "error_y": {
+                "array": _plain(series.errors),
+                "visible": bool(series.errors),
+                "color": "@ink",
+            },
             "marker": {"color": f"@{COLOURS[series.colour]}"},
         }
         for series in bars

@@ -53,7 +53,7 @@ class PaperReport:
     def text(self) -> str:
         """The title and the headlines, for a terminal."""
         rows = (f"{row.name}\n  paper: {row.theirs}; here: {row.ours}" for row in self.headlines)
-        return "\n".join([f"{self.paper.key}: {self.paper.title}", *rows])
+        return "\n".join([f"{self.paper.key}: {self.paper.title} (on stand-in data)", *rows])
 
     @property
     def json(self) -> dict[str, object]:

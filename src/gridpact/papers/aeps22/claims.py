@@ -16,7 +16,7 @@ from gridpact.papers.aeps22.byzantine.clearing import ACCEPTED
 from gridpact.papers.aeps22.byzantine.messages import Block
 from gridpact.papers.aeps22.byzantine.rounds import PAPER
 from gridpact.papers.aeps22.microgrids.claims import PAPER_GAIN, PAPER_PENALTIES
-from gridpact.papers.aeps22.microgrids.penalties import CONSTANT
+from gridpact.papers.aeps22.microgrids.penalties import CONSTANT, GROWING
 from gridpact.papers.claims import (
     Answer,
     Control,
@@ -35,8 +35,6 @@ from gridpact.papers.claims import (
 )
 from gridpact.papers.page import MINUS, percent
 
-GROWING_ERROR = "5 % + 0.9 % per hour"
-"""The forecast-error model under which penalties are compared."""
 FEW, MANY = 10, 100
 """Numbers of delegates at which message counts are compared."""
 SDBFT = "SDBFT, paper"
@@ -150,7 +148,7 @@ def _penalty(name: str) -> PaperClaim:
 
     def answer(studies: Studies) -> Finding:
         index = numbers(studies, "microgrids", "numbers", "microgrids").index(name)
-        days = numbers(studies, "microgrids", "numbers", "penalties", GROWING_ERROR, "played")
+        days = numbers(studies, "microgrids", "numbers", "penalties", GROWING, "played")
         paid = [
             fmean(getattr(day, method)[index] for day in days) for method in ("unified", "rolling")
         ]
@@ -299,7 +297,7 @@ CLAIMS = (
         "yes, on one day",
         on_stand_in(
             compare_with_control(
-                lambda studies: _better_days(studies, GROWING_ERROR),
+                lambda studies: _better_days(studies, GROWING),
                 lambda days: days[0] > days[1] / 2,
                 lambda days: f"on {days[0]} of {days[1]} days",
                 Control(

@@ -42,14 +42,15 @@ class _Load(NamedTuple):
     shared: float
 
 
-def _on_one_chain(studies: Studies) -> Messages:
+def count_on_one_chain(studies: Studies) -> Messages:
+    """Return the messages of a validator if all communities share one chain."""
     return {
         slot["communities"]: slot["one"]["messages"] / max(OWN_VALIDATORS, slot["communities"])
         for slot in numbers(studies, "chains", "rounds")
     }
 
 
-def _on_slave_chains(studies: Studies) -> Messages:
+def count_on_child_chains(studies: Studies) -> Messages:
     """Return the messages of the busiest validator: one that also serves the parent chain."""
     return {
         slot["communities"]: (slot["own"]["messages"] + slot["master"]["messages"]) / OWN_VALIDATORS
@@ -59,9 +60,9 @@ def _on_slave_chains(studies: Studies) -> Messages:
 
 def _compare_layouts(studies: Studies, choose: Callable[[Iterable[int]], int]) -> _Load:
     """Return the load in both layouts, for one of the simulated numbers of communities."""
-    shared = _on_one_chain(studies)
+    shared = count_on_one_chain(studies)
     communities = choose(shared)
-    return _Load(communities, _on_slave_chains(studies)[communities], shared[communities])
+    return _Load(communities, count_on_child_chains(studies)[communities], shared[communities])
 
 
 def _describe_load(load: _Load) -> str:
@@ -203,10 +204,10 @@ CLAIMS = (
         "yes, for PBFT (3.2)",
         on_stand_in(
             compare_with_control(
-                _on_one_chain,
+                count_on_one_chain,
                 _grows,
                 _describe_messages,
-                Control("each community has its own chain", _on_slave_chains),
+                Control("each community has its own chain", count_on_child_chains),
                 chosen="follows from our set-up: PBFT with one validator per community; the paper "
                 "gives no numbers",
             ),
@@ -240,10 +241,10 @@ CLAIMS = (
             "the paper claims only less pressure; the constant load follows from our set-up of "
             "four validators per chain, and no trade between chains",
             compare_with_control(
-                _on_slave_chains,
+                count_on_child_chains,
                 lambda messages: not _grows(messages),
                 _describe_messages,
-                Control("all communities share one chain", _on_one_chain),
+                Control("all communities share one chain", count_on_one_chain),
             ),
         ),
     ),

@@ -63,7 +63,7 @@ def block_plots(blocks: Sequence[Block]) -> list[Plot]:
     ]
 
 
-def round_plot(result: Round) -> Plot:
+def round_plot(result: Round, name: str, title: str, story: str) -> Plot:
     """Draw every message of a round in the profile `paper`. Source: [AEPS22], figure 5."""
     sent: dict[type, list[tuple[float | None, str | None]]] = {kind: [] for kind in MESSAGE_STYLES}
     for message in result.sent:
@@ -75,12 +75,9 @@ def round_plot(result: Round) -> Plot:
             (None, None),
         ]
     return draw_lines(
-        "round",
-        "A leader that alters prices is replaced",
-        f"SDBFT in the profile paper. {result.leaders[0]} proposes a result that pays its rival "
-        f"less. Both other delegates request a leader change, {result.leaders[-1]} solves the "
-        "clearing again, and its result is signed. Each line is a message from its sender to its "
-        "receiver.",
+        name,
+        title,
+        f"{story} Each line is a message from its sender to its receiver, in our reading of SDBFT.",
         ("ms since the first result", ""),
         [
             Line(

@@ -3,12 +3,15 @@
 All seeds are fixed, so every run gives the same numbers.
 """
 
+from dataclasses import replace
+
 from gridpact.core.codec import encode
 from gridpact.markets.microgrid.io.days import standin_window
 from gridpact.papers.aeps22.byzantine.alterations import with_chosen_plans
 from gridpact.papers.aeps22.byzantine.attacks import attack_pbft
 from gridpact.papers.aeps22.byzantine.cases import (
     MOVED_MONEY,
+    SILENT_FOLLOWER,
     choose_plans,
     clear_on_ledgers,
     propose_altered,
@@ -23,6 +26,7 @@ from gridpact.papers.aeps22.byzantine.rounds import (
     LEADER,
     PAPER,
     PROFILES,
+    RIVAL,
     Round,
     count_committed_results,
 )
@@ -55,7 +59,21 @@ LEAD = (
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
     """Run all parts of the study and compare them with the paper."""
-    steps = len(SIZES) + 4
+    return add_attacks(run_rounds(progress))
+
+
+def add_attacks(study: Study) -> Study:
+    """Add the attacks on weighted Raft and on PBFT, which go beyond the paper."""
+    rtts_us = draw_rtts_us(SEED, NEAR_US)
+    raft, pbft = attack_raft(rtts_us[RAFT_LEADER], RAFT_LEADER), attack_pbft(rtts_us, RAFT_LEADER)
+    lies = [{"lie": attack, "raft": raft[attack], "pbft": pbft[attack]} for attack in raft]
+    parts = [*study.parts, attack_table(raft, pbft)]
+    return replace(study, parts=parts, numbers={**study.numbers, "lies": lies})
+
+
+def run_rounds(progress: Progress = lambda *_: None) -> Study:
+    """Simulate SDBFT with faulty delegates, and the cost of its blocks."""
+    steps = len(SIZES) + 3
     done = iter(range(1, steps + 1))
 
     def step() -> None:
@@ -75,23 +93,33 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     for size in SIZES:
         blocks += [decide_block(protocol, size, encode(correct)) for protocol in PROTOCOLS]
         step()
-    rtts_us = draw_rtts_us(SEED, NEAR_US)
-    raft, pbft = attack_raft(rtts_us[RAFT_LEADER], RAFT_LEADER), attack_pbft(rtts_us, RAFT_LEADER)
-    step()
-    moved = next(result for result in rounds if result.what == MOVED_MONEY)
+    by_case = {result.what: result for result in rounds if result.profile == PAPER}
     return Study(
         "byzantine",
         "Byzantine and crashed delegates",
         LEAD,
         [
             round_table(rounds, encode(correct)),
-            round_plot(moved),
+            round_plot(
+                by_case[SILENT_FOLLOWER],
+                "follower",
+                "A follower that signs nothing is outvoted",
+                f"{RIVAL} does not answer, but the signatures of the other two delegates commit "
+                "the result.",
+            ),
+            round_plot(
+                by_case[MOVED_MONEY],
+                "round",
+                "A leader that alters prices is replaced",
+                f"{LEADER} proposes a result that pays its rival less. Both other delegates "
+                "request a new leader, which solves the clearing again. The paper's leader "
+                "alters the block only after the check.",
+            ),
             alteration_table(altered),
             choice_table(choice),
             ledger_table(ledgers),
             block_table(blocks, len(encode(correct))),
             *block_plots(blocks),
-            attack_table(raft, pbft),
         ],
         {
             "rounds": [_round_numbers(result, encode(correct)) for result in rounds],
@@ -111,9 +139,6 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
                 for sent, hour in ledgers
             ],
             "blocks": blocks,
-            "lies": [
-                {"lie": attack, "raft": raft[attack], "pbft": pbft[attack]} for attack in raft
-            ],
         },
         case_claims(rounds, decided, solved_again, choice) + cost_claims(blocks),
     )

@@ -28,9 +28,7 @@ def format_change(before: float, after: float) -> str:
     return f"{100 * (after / before - 1):+.0f} %" if before else "n/a"
 
 
-def bargain_claims(
-    window: MicrogridWindow, green: Bargain, plain: Bargain, calibrated: Bargain
-) -> list[Claim]:
+def bargain_claims(window: MicrogridWindow, green: Bargain, plain: Bargain) -> list[Claim]:
     """Compare the costs, gains and traded energy of a whole-day clearing with the paper's."""
     spread = max(green.gains) - min(green.gains)
     more = format_change(plain.traded_kwh, green.traded_kwh)
@@ -48,13 +46,6 @@ def bargain_claims(
             "with one clearing for the whole day, whose transfers make the gains equal to within "
             f"{max(1, round(1000000000.0 * spread))} nano-USD; the amount depends on the "
             "stand-in day",
-        ),
-        Claim(
-            f"each microgrid's gain with a feed-in price of {CALIBRATED_MICRO / 1000000.0:g} "
-            f"instead of {window.terms.feed_in_micro_per_kwh[0] / 1000000.0:g} USD/kWh",
-            "not compared",
-            f"{calibrated.gains[0]:,.1f} USD (fitted)",
-            "we fitted this price to the paper's gain, so the result is no evidence",
         ),
         Claim(
             "buyers; sellers",
@@ -76,6 +67,17 @@ def bargain_claims(
             "its microgrids",
         ),
     ]
+
+
+def fitted_claim(window: MicrogridWindow, calibrated: Bargain) -> Claim:
+    """Report the gain at the feed-in price that we fitted to the paper's gain."""
+    return Claim(
+        f"each microgrid's gain with a feed-in price of {CALIBRATED_MICRO / 1000000.0:g} "
+        f"instead of {window.terms.feed_in_micro_per_kwh[0] / 1000000.0:g} USD/kWh",
+        "not compared",
+        f"{calibrated.gains[0]:,.1f} USD (fitted)",
+        "we fitted this price to the paper's gain, so the result is no evidence",
+    )
 
 
 def penalty_claims(

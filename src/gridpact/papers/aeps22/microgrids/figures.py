@@ -23,12 +23,27 @@ def step_line(name: str, values: Sequence[float], colour: str, *, dashed: bool =
     return Line(name, xs, [*values, values[-1]], colour, dashed=dashed, steps=True)
 
 
-def positions_plot(window: MicrogridWindow, day: Day) -> Plot:
-    """Plot each microgrid's hourly net sales: the paper's figure 3."""
+def positions_plot(window: MicrogridWindow, day: Day, plain: Day | None = None) -> Plot:
+    """Plot each microgrid's hourly net sales: the paper's figure 3.
+
+    Args:
+        plain: the day without a premium on green energy, which is drawn with dashes.
+    """
 
     def sold_kwh(agreement: Agreement) -> float:
         sold_wh = sum(flow.energy_wh for flow in agreement.sales)
         return (sold_wh - sum(flow.energy_wh for flow in agreement.purchases)) / WH_PER_KWH
+
+    def draw(shown: Day, label: str, *, dashed: bool = False) -> list[Line]:
+        return [
+            step_line(
+                name + label,
+                [sold_kwh(slot.agreements[number]) for slot in shown.slots],
+                colour,
+                dashed=dashed,
+            )
+            for number, (name, colour) in enumerate(zip(window.ids, COLOURS, strict=False))
+        ]
 
     return draw_lines(
         "positions",
@@ -37,10 +52,7 @@ def positions_plot(window: MicrogridWindow, day: Day) -> Plot:
         "MG2 and MG3 sell, and MG1 and MG4 buy. Other plans of equal cost can have different "
         "hourly volumes.",
         (HOURS, "kWh in the hour"),
-        [
-            step_line(name, [sold_kwh(slot.agreements[number]) for slot in day.slots], colour)
-            for number, (name, colour) in enumerate(zip(window.ids, COLOURS, strict=False))
-        ],
+        draw(day, " (G)") + draw(plain, " (N)", dashed=True) if plain else draw(day, ""),
     )
 
 
@@ -94,7 +106,7 @@ def price_plot(window: MicrogridWindow, day: Day, outside: int, total: int) -> P
 
 
 def cost_plot(window: MicrogridWindow, bargain: Bargain) -> Plot:
-    """Draw costs before and after trade: the paper's figure 4."""
+    """Draw costs before and after trade, with one clearing for the whole day."""
     return draw_bars(
         "costs",
         "Cost of the day, before and after trade",

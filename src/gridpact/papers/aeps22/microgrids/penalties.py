@@ -3,7 +3,7 @@
 Source: [AEPS22], section 3.2 of its case study and its table 3.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from gridpact.core.units import NANO_PER_CURRENCY
@@ -11,13 +11,14 @@ from gridpact.markets.microgrid.io.window import MicrogridWindow
 from gridpact.markets.microgrid.simulated.sites import STAND_IN, ForecastError
 from gridpact.papers.aeps22.microgrids.rolling_day import Day, rolling_day, unified_day
 
+GROWING = "5 % + 0.9 % per hour"
+CONSTANT = "5 % always"
 ERRORS = {
-    "5 % + 0.9 % per hour": STAND_IN,
+    GROWING: STAND_IN,
     "5 % + 1.8 % per hour": ForecastError(0.05, 0.018),
-    "5 % always": ForecastError(0.05, 0.0),
+    CONSTANT: ForecastError(0.05, 0.0),
 }
 """Error models: the spread of the final forecast and of each earlier hourly update."""
-CONSTANT = "5 % always"
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,13 +72,27 @@ class Comparison:
         """Count first-period surpluses below zero."""
         return sum(len(sample.negative_slots) for sample in self.played)
 
+    @property
+    def numbers(self) -> dict[str, object]:
+        """The results for a study's JSON."""
+        return {
+            "played": self.played,
+            "better": self.better,
+            "refused": self.refused,
+            "negative_first_surpluses": self.negative,
+        }
+
 
 def compare(
-    window: MicrogridWindow, seeds: int, progress: Callable[[], None] = lambda: None
+    window: MicrogridWindow,
+    seeds: int,
+    progress: Callable[[], None] = lambda: None,
+    models: Iterable[str] = ERRORS,
 ) -> list[Comparison]:
-    """Simulate all error models with the same seeds, and call `progress` after each run."""
+    """Simulate the error models with the same seeds, and call `progress` after each run."""
     comparisons = []
-    for name, error in ERRORS.items():
+    for name in models:
+        error = ERRORS[name]
         samples = []
         for seed in range(seeds):
             rolling = rolling_day(window, error, seed)

@@ -21,9 +21,16 @@ from gridpact.core.model import (
     MicrogridTerms,
     SlotTariff,
 )
-from gridpact.core.units import UWH_PER_WH, money_nano
+from gridpact.core.units import PICO_PER_NANO, UWH_PER_WH, money_nano
 from gridpact.markets.microgrid.bargaining import agreements_of
-from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT, plan_of, verify
+from gridpact.markets.microgrid.exact import (
+    GAP_PPB_DEFAULT,
+    account_of,
+    verify,
+    window_of,
+    without_trade,
+)
+from gridpact.markets.microgrid.exact.certificate import solutions_of
 from gridpact.markets.microgrid.io.window import MicrogridWindow
 from gridpact.markets.microgrid.settlement import (
     NO_AGREEMENT,
@@ -52,6 +59,10 @@ class Clearing:
     first_surplus_nano: int
     plan: IntArray
     """Values of all variables, shape (columns, microgrids, periods)."""
+    alone_plan: IntArray
+    """The same for the plans without trade."""
+    first_gains_nano: list[int]
+    """Each microgrid's saving in the first period, after transfers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,8 +115,18 @@ def clear(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Clearing | Non
     proposal = propose(terms, bids, weights)
     if verify(terms, bids, weights, proposal.certificate, GAP_PPB_DEFAULT):
         return None
-    plan = plan_of(proposal.certificate, len(bids), len(terms.retail_micro_per_kwh))
-    return Clearing(proposal.certificate, proposal.first_surplus_nano, plan)
+    proof, window = proposal.certificate, window_of(terms, bids)
+    solutions = solutions_of(window, proof)
+    if solutions is None:
+        raise InvariantError("a verified certificate has plans that cannot be decoded")
+    together, alone = solutions
+    before = account_of(without_trade(window), alone).first_costs
+    after = account_of(window, together).first_costs
+    gains_nano = [
+        (old - new) // PICO_PER_NANO + transfer
+        for old, new, transfer in zip(before, after, proof.first_transfer_nano, strict=True)
+    ]
+    return Clearing(proof, proposal.first_surplus_nano, together.plan, alone.plan, gains_nano)
 
 
 def clear_checked(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Clearing:
@@ -134,6 +155,19 @@ def rolling_day(window: MicrogridWindow, error: ForecastError, seed: int) -> Day
         slots.append(settle(window, sites, period, agreements))
         windows.append(clearing)
     return Day(slots, windows, _end_nano(window, sites))
+
+
+def alone_day(window: MicrogridWindow, error: ForecastError, seed: int) -> Day:
+    """Let each microgrid plan anew in each slot without trade, from the forecasts of this seed."""
+    sites = MicrogridSites(window.bids, error, seed)
+    slots = []
+    for period in range(sites.periods):
+        terms, bids = window.terms.since(period), sites.bids(period)
+        first = clear_checked(terms, bids).alone_plan[:, :, 0].tolist()
+        offered = dict(zip(window.ids, bids, strict=True))
+        agreements = agreements_of(terms, offered, first, [0] * len(bids))
+        slots.append(settle(window, sites, period, agreements))
+    return Day(slots, [], _end_nano(window, sites))
 
 
 def unified_day(window: MicrogridWindow, error: ForecastError, seed: int) -> Day:

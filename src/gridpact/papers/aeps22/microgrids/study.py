@@ -25,6 +25,7 @@ from gridpact.papers.aeps22.microgrids.claims import (
     CALIBRATED_MICRO,
     bargain_claims,
     compute_rolling_gains,
+    fitted_claim,
     format_change,
     payment_claims,
     penalty_claims,
@@ -53,7 +54,6 @@ from gridpact.papers.aeps22.microgrids.payments import (
 )
 from gridpact.papers.aeps22.microgrids.penalties import (
     ERRORS,
-    Comparison,
     SeedResult,
     compare,
     summarise_days,
@@ -125,7 +125,7 @@ def run_study(
         for permille in SELLER_REPORTED_PERMILLE
     ]
     step()
-    claims = bargain_claims(window, green, plain, calibrated)
+    claims = [*bargain_claims(window, green, plain), fitted_claim(window, calibrated)]
     claims += penalty_claims(window, compared, sellers) + perfect_claims(paid.perfect)
     claims += payment_claims(compared, paid.perfect, paid.by_first, paid.by_left, green)
     numbers: dict[str, object] = {
@@ -134,7 +134,7 @@ def run_study(
         "bargain": green,
         "without_green_attribute": plain,
         "feed_in_calibrated": calibrated,
-        "penalties": {comparison.error: _numbers_of(comparison) for comparison in compared},
+        "penalties": {comparison.error: comparison.numbers for comparison in compared},
         "misreports": [asdict(report) | {"change": report.change} for report in misreports],
         **_payment_numbers(paid, green),
         **_membership_numbers(window),
@@ -206,15 +206,6 @@ def _membership_numbers(window: MicrogridWindow) -> dict[str, object]:
             "replaces": [null_player(window, number) for number in everybody],
         },
         "split": [split_in_two(window, number) for number in everybody],
-    }
-
-
-def _numbers_of(compared: Comparison) -> dict[str, object]:
-    return {
-        "played": compared.played,
-        "better": compared.better,
-        "refused": compared.refused,
-        "negative_first_surpluses": compared.negative,
     }
 
 

@@ -10,9 +10,10 @@ Source: [SUN23], 3.1 and 3.2, which argue without measurements.
 
 import asyncio
 from collections.abc import Callable, Coroutine, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from time import process_time
+from typing import Any
 
 from gridpact.core.codec import sha256
 from gridpact.core.errors import invariant
@@ -263,6 +264,21 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
         progress(number, len(COMMUNITIES))
     standings = [simulate_elections(SEED, is_wrong=is_wrong) for is_wrong in (True, False)]
     return study_of(rounds, collected, costs, standings)
+
+
+def count_messages(progress: Progress = lambda *_: None) -> Study:
+    """Run the study without its measured times, so that every run gives the same numbers."""
+    study = run_study(progress)
+    results: dict[str, Any] = dict(study.numbers)
+    results["rounds"] = [
+        {"communities": slot["communities"]}
+        | {chain: {"messages": slot[chain]["messages"]} for chain in ("one", "own", "master")}
+        for slot in results["rounds"]
+    ]
+    parts = [_collecting_table(results["collected"])]
+    return replace(
+        study, parts=parts, numbers=results, claims=_protocol_claims(results["protocols"])
+    )
 
 
 def study_of(

@@ -127,9 +127,10 @@ def exchanged_shares(problem: Problem) -> FloatArray:
     return wrong
 
 
-def run_attacks(problem: Problem) -> dict[str, CheckResults]:
+def run_attacks(problem: Problem, seed: int = 0) -> dict[str, CheckResults]:
     """Check each kind of answer from two providers that have different masks."""
-    masks = [sparse_mask(problem, bits(seed)) for seed in (1, 2)]
+    seeds = (2 * seed + 1, 2 * seed + 2)
+    masks = [sparse_mask(problem, bits(own)) for own in seeds]
 
     def both(first: Attack, second: Attack) -> CheckResults:
         answers = [
@@ -138,7 +139,7 @@ def run_attacks(problem: Problem) -> dict[str, CheckResults]:
         ]
         return check_both(problem, *answers)
 
-    bare = [without_offset(problem, seed, tenth_more) for seed in (1, 2)]
+    bare = [without_offset(problem, own, tenth_more) for own in seeds]
     exchanged = exchanged_shares(problem)
     return {
         HONEST: both(honest, honest),

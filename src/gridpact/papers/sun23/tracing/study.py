@@ -1,7 +1,7 @@
 """The study of masked tracing: a four-node case, and the double check of [SUN23], section 4.3."""
 
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from importlib.resources import as_file, files
 from typing import TYPE_CHECKING
 
@@ -38,7 +38,7 @@ loads nor lines.
 """
 MASKS = {"diagonal": diagonal_mask, "sparse": sparse_mask, "dense": dense_mask}
 SEED = 5
-"""Seed of the masks."""
+"""Seed of the first masks."""
 LEAD = (
     "A simulation of section 4.3 of Sun et al. (2023): a provider traces carbon in a four-bus "
     "system from masked data, and a second provider checks it. The paper's numbers are in a "
@@ -81,7 +81,7 @@ def four_nodes() -> tuple[SolvedFlow, list[CoalCurve]]:
     return flow, [CoalCurve(**unit["curve"]) for unit in units]
 
 
-def run_case() -> TracingResults:
+def run_case(seed: int = 0) -> TracingResults:
     """Trace the four-bus case's carbon unmasked, under each mask, and with cheating providers."""
     flow, curves = four_nodes()
     power = flow.p_source_mw[0]
@@ -96,17 +96,17 @@ def run_case() -> TracingResults:
     return TracingResults(
         real,
         coal,
-        {name: _trace_masked(problem, curves, name, real) for name in MASKS},
-        run_attacks(problem),
+        {name: _trace_masked(problem, curves, name, real, SEED + seed) for name in MASKS},
+        run_attacks(problem, seed),
         {name: _shows_degrees(problem, name) for name in MASKS},
     )
 
 
 def _trace_masked(
-    problem: Problem, curves: list[CoalCurve], name: str, real: Trace
+    problem: Problem, curves: list[CoalCurve], name: str, real: Trace, seed: int
 ) -> MaskedResult:
     """Let a provider solve the masked problem, and compare its result with the true one."""
-    random_bytes = bits(SEED)
+    random_bytes = bits(seed)
     mask = MASKS[name](problem, random_bytes)
     masked_mw = solve_masked(mask_problem(problem, mask))
     hidden, curve_mask = mask_curves(curves, problem.source_mw, random_bytes)
@@ -116,7 +116,7 @@ def _trace_masked(
     np.add.at(loads, real.flow.network.load_bus, real.load_t_per_h[0])
     expected = np.concatenate([loads, real.branch_t_per_h[0], real.loss_t_per_h[0]])
     differences = []
-    for key in (mask, MASKS[name](problem, bits(SEED + 1))):
+    for key in (mask, MASKS[name](problem, bits(seed + 1))):
         rates = carbon_rates(problem, unmask_solution(masked_mw, key), t_per_mwh)
         unmasked = np.concatenate([rates.load, rates.branch, rates.loss])
         differences.append(difference(unmasked, expected))
@@ -194,6 +194,18 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
             ),
         ],
     )
+
+
+def run_with_seeds(seeds: int, progress: Progress = lambda *_: None) -> Study:
+    """Run the study, and add the errors and the checks under `seeds` different masks."""
+    errors, checks = [], []
+    for seed in range(seeds):
+        results = run_case(seed)
+        errors.append(max(masked.apart for masked in results.masked.values()))
+        checks.append(results.attack_checks)
+        progress(seed + 1, seeds)
+    study = run_study()
+    return replace(study, numbers={**study.numbers, "errors": errors, "checks": checks})
 
 
 def _unit_table(results: TracingResults) -> Table:
