@@ -116,6 +116,16 @@ def test_the_page_draws_each_chart_once_and_keeps_each_members_colour(complete):
     assert list(colours.values()) == 4 * [{choose_colours(result, result.consensus)[CHEAT]}]
 
 
+def test_a_market_that_plans_the_batteries_keeps_their_section_and_its_own_charts():
+    scenario = read_village() | {"days": 1}
+    scenario["market"]["mechanism"] = "microgrid"
+    page = render(scenario)
+    plots = re.findall(r'<div id="plot-([\w-]+)"', page)
+    assert len(plots) == len(set(plots))
+    assert {"batteries", "positions", "storage"} <= set(plots)
+    assert len(read_numbers(page, "cesdt23")) == 3
+
+
 def test_only_the_failed_leader_loses_its_seat_through_a_ban(complete):
     result = complete[0]
     losses = list_seat_losses(result, result.consensus)

@@ -5,6 +5,7 @@ from statistics import median_low
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.consensus_policy import Offence
+from gridpact.core.registry import MARKETS, Feature
 from gridpact.core.text.amounts import count_text, counted, fixed, real_text
 from gridpact.core.text.formatting import NO_BREAK
 
@@ -76,6 +77,8 @@ def list_banned(run: ConsensusRun) -> set[str]:
 def list_defaults(result: RunResult) -> dict[str, list[int]]:
     """Return the days on which the scenario makes each member default; the first day is 0."""
     days: dict[str, list[int]] = {}
+    if Feature.DEFAULTS in MARKETS[result.scenario.mechanism].lacks:
+        return days
     for number in range(result.scenario.days):
         for name in sorted(result.scenario.list_offenders(Offence.DEFAULT, number)):
             days.setdefault(name, []).append(number)

@@ -56,7 +56,8 @@ def get_joint_loop(result: RunResult) -> ConsensusRun | None:
     run = result.consensus
     if run is None or not run.score:
         return None
-    parts = (bool(result.homes), result.carbon is not None, run.elects)
+    has_batteries = any(slot.stored_wh for slot in result.slots)
+    parts = (has_batteries, result.carbon is not None, run.elects)
     return run if parts.count(False) <= 1 else None
 
 
@@ -81,12 +82,20 @@ def list_steps(result: RunResult, run: ConsensusRun) -> list[Step]:
     ]
 
 
+def sum_batteries_wh(result: RunResult) -> tuple[int, int]:
+    """Return the energy that was charged into all batteries, and that was discharged."""
+    if homes := result.homes:
+        return sum(home.charged_wh for home in homes), sum(home.discharged_wh for home in homes)
+    # A market that plans the batteries itself reports only their net flow in each slot.
+    flows_wh = [slot.stored_wh for slot in result.slots]
+    return sum(wh for wh in flows_wh if wh > 0), -sum(wh for wh in flows_wh if wh < 0)
+
+
 def _summarize_batteries(result: RunResult) -> tuple[str, str]:
-    discharged_wh = [home.discharged_wh for home in result.homes if home.discharged_wh]
+    _, discharged_wh = sum_batteries_wh(result)
     if not discharged_wh:
         return "No battery", "supplied energy in this run"
-    homes = counted(len(discharged_wh), "home")
-    return energy_text(sum(discharged_wh)), f"supplied by the batteries of {homes}"
+    return energy_text(discharged_wh), "supplied by the homes' batteries"
 
 
 def _summarize_carbon(result: RunResult) -> tuple[str, str]:

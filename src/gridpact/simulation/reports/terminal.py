@@ -84,7 +84,10 @@ def _list_main_results(result: RunResult) -> list[tuple[str, str]]:
     facts, grid = facts_of(result), grid_totals(result)
     rows = [(label, facts[label]) for label in MAIN_FACTS if label in facts]
     if run := get_joint_loop(result):
-        rows = [(step.source, f"{step.value} {step.rest}") for step in list_steps(result, run)]
+        rows = [
+            (step.source or "Other", f"{step.value} {step.rest}")
+            for step in list_steps(result, run)
+        ]
     caveats = list(CAVEATS)
     if grid and (grid.has_curtailed or grid.violations):
         caveats.append("Curtailed")

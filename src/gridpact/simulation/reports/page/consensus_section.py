@@ -137,7 +137,7 @@ def describe_commits(result: RunResult, run: ConsensusRun) -> str:
     if wrong := sum(row.commit.is_wrong for row in run.rounds):
         sentences.append(f"Too few voters rejected {counted(wrong, 'wrong block')}.")
     if late := describe_late_orders(result, run):
-        sentences.append(f"{late}.")
+        sentences.append(f"In all, {late}.")
     return " ".join(sentences)
 
 

@@ -146,8 +146,10 @@ def _describe_seat(
         if run.score == "xiong23":
             standing = _get_standing(run.next_election, name)
             points = Counter({part: getattr(standing, part) for part in COMPONENTS})
-            best = " and ".join(f"{value:.0f} for {part}" for part, value in points.most_common(2))
-            words += f", because its other points were enough: at the end it had {best}"
+            best = " and ".join(
+                f"{value:.0f} points for {part}" for part, value in points.most_common(2)
+            )
+            words += f", because its whole score stayed high enough. At the end it had {best}"
         return [f"{words}."]
     # A ban says more about a member than the loss of an unearned seat after the first day.
     loss = next((row for row in losses if name in elections[row.election].banned), losses[-1])

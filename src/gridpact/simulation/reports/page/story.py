@@ -1,6 +1,7 @@
 """The opening of a report whose run joins the five papers: their loop, and a section on each."""
 
 from collections import Counter
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.amounts import counted, energy_text, mean_price_text, real_text
@@ -22,10 +23,9 @@ from gridpact.simulation.reports.page.consensus_section import (
 )
 from gridpact.simulation.reports.page.elements import Section, plot
 from gridpact.simulation.reports.page.household_section import storage_figure
-from gridpact.simulation.reports.page.market_figures import price_figure
 from gridpact.simulation.reports.page.plots import Figure, level
 from gridpact.simulation.reports.page.seats import choose_colours, render_member_stories
-from gridpact.simulation.reports.papers import AUTHORS, PAPER_MARKETS, list_steps
+from gridpact.simulation.reports.papers import AUTHORS, PAPER_MARKETS, list_steps, sum_batteries_wh
 from gridpact.simulation.reports.physics import (
     carbon_totals,
     describe_overload,
@@ -119,14 +119,15 @@ def paper_sections(
     """Return a section for each paper, with its idea, its part in this run and one chart."""
     colours = choose_colours(result, run)
     has_batteries = any(slot.stored_wh for slot in result.slots)
-    storage = storage_figure(result, timeline) if has_batteries else None
+    storage = replace(storage_figure(result, timeline), name="batteries") if has_batteries else None
+    trades = next((figure for part in market.sections(timeline) for figure in part.figures), None)
     trading = f"{_describe_market(result, market)} {describe_voters(result, run)}"
     commits = describe_commits(result, run)
     if run.protocol != "sdbft":
         commits = f"SDBFT is off. {commits}"
     parts = {
         "CESDT23": (_describe_batteries(result, market), storage),
-        "WANG24": (trading, price_figure(result, timeline)),
+        "WANG24": (trading, trades),
         "SUN23": (_describe_carbon(result), _draw_carbon(result, colours)),
         "XIONG23": (_describe_scores(result, run), scores_figure(result, run, colours)),
         "AEPS22": (commits, commits_figure(result, run, colours)),
@@ -153,13 +154,16 @@ def paper_sections(
 
 def _describe_batteries(result: RunResult, market: MarketReport) -> str:
     imported = f"The members imported {energy_text(market.totals.grid_import_wh)} from the grid."
-    homes = [home for home in result.homes if home.charged_wh or home.discharged_wh]
-    if not homes:
+    charged_wh, discharged_wh = sum_batteries_wh(result)
+    if not charged_wh and not discharged_wh:
         return f"This part is off, because no home used a battery. {imported}"
+    owners = counted(
+        sum(bool(home.charged_wh + home.discharged_wh) for home in result.homes), "home"
+    )
+    planners = f"{owners} planned their own" if result.homes else "The market planned the homes'"
     return (
-        f"{counted(len(homes), 'home')} planned when to charge a battery. They stored "
-        f"{energy_text(sum(home.charged_wh for home in homes))}, and later used or sold "
-        f"{energy_text(sum(home.discharged_wh for home in homes))}. {imported}"
+        f"{planners} batteries, which took {energy_text(charged_wh)} and supplied "
+        f"{energy_text(discharged_wh)}. {imported}"
     )
 
 
@@ -172,6 +176,8 @@ def _describe_market(result: RunResult, market: MarketReport) -> str:
     words += f"Members traded {energy_text(agreed_wh)}"
     if agreed_wh < totals.delivered_wh:
         words += f", and shared {energy_text(totals.delivered_wh - agreed_wh)} more after metering"
+    if name == "microgrid":  # Its members divide their joint gain, and have no price.
+        return f"{words}."
     return f"{words}, at a mean of {price} ({tariffs_text(totals)})."
 
 
@@ -222,9 +228,7 @@ def _describe_scores(result: RunResult, run: ConsensusRun) -> str:
             f"volume, {certificates} for certificates and {carbon} for carbon."
         )
     if list_defaults(result):
-        words += (
-            " A member that defaults contracts about twice the energy that it delivers or takes."
-        )
+        words += " To default is to deliver or take much less energy than one has contracted."
     if run.elects:
         words += " On the first day nobody has a score, so the seats go by name."
     return words
