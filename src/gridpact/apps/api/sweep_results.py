@@ -153,7 +153,7 @@ class SweepGains:
         """
         from gridpact.simulation.comparison.sweep_page import render_sweep
 
-        page = render_sweep(self.summary, self.name, self.currency, self.warning)
+        page = render_sweep(self.runs, self.summary, self.name, self.currency, self.warning)
         with replace_output(Path(folder), "sweep page") as aside:
             write_atomically(aside / PAGE, page.encode(errors="replace"))
         return Path(folder) / PAGE

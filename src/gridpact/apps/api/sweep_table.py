@@ -16,7 +16,9 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, take_lock, write_atomically
+from gridpact.core.text.times import scenario_days_text
 from gridpact.simulation.comparison.statistics import describe_gains
+from gridpact.simulation.comparison.sweep_summary import PERIOD
 from gridpact.simulation.scenario.variants import SweptFunction, Variant, select_functions
 from gridpact.simulation.study import Study
 from gridpact.simulation.study.results import ACCOUNT_SUMS
@@ -62,6 +64,7 @@ def tabulate_run(variant: Variant, study: Study) -> FinishedRun:
         INPUTS: variant.inputs_sha256,
         "engine": study.engine,
         REASON: "; ".join(study.reasons),
+        PERIOD: scenario_days_text(study.scenario),
         **spread,
         NO_BAND: len(study.slots.filter(highest <= pl.col("feed_in_micro_per_kwh"))),
         WARNINGS: "\n".join([*study.warnings, *off_bill]),

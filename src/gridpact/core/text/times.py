@@ -4,7 +4,7 @@ from datetime import UTC, date, datetime, timedelta, timezone, tzinfo
 from functools import lru_cache
 from zoneinfo import ZoneInfo
 
-from gridpact.core.model import RunResult, Slot
+from gridpact.core.model import RunResult, Scenario, Slot
 from gridpact.core.text.formatting import ENGLISH
 
 ODD_SLOTS_NAMED = 2
@@ -78,10 +78,15 @@ def offset_of(instant: datetime) -> timezone:
 
 def days_text(result: RunResult) -> str:
     """Format the range of traded days."""
-    first = result.scenario.first_day
-    if result.scenario.days == 1:
+    return scenario_days_text(result.scenario)
+
+
+def scenario_days_text(scenario: Scenario) -> str:
+    """Format the range of a scenario's days."""
+    first = scenario.first_day
+    if scenario.days == 1:
         return date_text(first)
-    last = first + timedelta(days=result.scenario.days - 1)
+    last = first + timedelta(days=scenario.days - 1)
     return f"{date_text(first)} to {date_text(last)}"
 
 

@@ -18,6 +18,7 @@ from gridpact.simulation.comparison.sweep_summary import (
     WORST,
     Combination,
     Metric,
+    describe_periods,
     explain_intervals,
     split_summary,
 )
@@ -52,8 +53,10 @@ Series = tuple[str, Metric, str, Spec]
 """A series of a chart: its name, its metric, its group and its marker."""
 
 
-def render_sweep(summary: pl.DataFrame, name: str, currency: str, warning: str) -> str:
-    """Return the page for the table `summary` of a sweep; `warning` may be empty."""
+def render_sweep(
+    runs: pl.DataFrame, summary: pl.DataFrame, name: str, currency: str, warning: str
+) -> str:
+    """Return the page for the tables `runs` and `summary` of a sweep; `warning` may be empty."""
     fields, combinations = split_summary(summary)
     shown = combinations[:COMBINATIONS_MAX]
     markers = _choose_markers([group for combination in shown for group in combination.groups])
@@ -78,8 +81,8 @@ def render_sweep(summary: pl.DataFrame, name: str, currency: str, warning: str) 
         sections[2] = Section("losing", "Who loses", tag("p", "Nobody is worse off in these runs."))
     sections.append(Section("figures", "All figures", _render_tables(fields, shown, currency)))
     lead = (
-        "A member's gain is its total with the market minus its total in the same run without "
-        f"one. Groups overlap. {explain_intervals(combinations)}"
+        f"{describe_periods(runs)} A member's gain is its total with the market minus its total in "
+        f"the same run without one. Groups overlap. {explain_intervals(combinations)}"
     )
     links = (tag("a", section.title, href=f"#{section.name}") for section in sections)
     header = tag(

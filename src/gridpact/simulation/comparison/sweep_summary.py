@@ -20,6 +20,9 @@ TERMINAL_WIDTH = 80
 LABELS_WIDTH_MAX = 54
 """Widest columns of values that leave room for cost and gain; wider ones are listed apart."""
 GAP = "  "
+PERIOD = "period"
+"""Column of the table of runs with the simulated days, as text."""
+PERIODS_NAMED_MAX = 3
 
 
 class Estimate(NamedTuple):
@@ -113,6 +116,16 @@ def split_summary(summary: pl.DataFrame) -> tuple[list[str], list[Combination]]:
         for values, rows in groupby(summary.rows(), key=lambda row: row[:count])
     ]
     return summary.columns[:count], combinations
+
+
+def describe_periods(runs: pl.DataFrame) -> str:
+    """State the simulated period, which differs between runs if the days are varied."""
+    periods = runs[PERIOD].unique(maintain_order=True).to_list()
+    if len(periods) == 1:
+        return f"Each run simulates {periods[0]}."
+    if len(periods) <= PERIODS_NAMED_MAX:
+        return f"The runs simulate different periods: {'; '.join(periods)}."
+    return f"The runs simulate {len(periods):,} periods; see {PERIOD} in the table of runs."
 
 
 def explain_intervals(combinations: Sequence[Combination]) -> str:

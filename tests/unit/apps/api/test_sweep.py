@@ -215,6 +215,9 @@ def test_the_command_reads_fields_as_they_are_typed(scenario, tmp_path):
     done = call("sweep", scenario, "--vary", "seed=1..2", "--out", out, "--jobs", 1)
     assert (done.code, done.out.splitlines()[0]) == (0, f"2 runs in {out / FILE}"), done.err
     assert str(out / "index.html") in done.out
+    (period,) = set(pl.read_parquet(out / FILE)["period"])
+    assert period in done.out
+    assert period in (out / "index.html").read_text()
     done = call("sweep", scenario, "--vary", "market.gates=1,2", "--out", out / "2", "--jobs", 1)
     assert "\n1 of them ran on the slower engine memory: a slot has 2 gates\n" in done.out
     wrong = call("sweep", scenario, "--vary", "seed", "--vary", "days=1", "--vary", "days=2")

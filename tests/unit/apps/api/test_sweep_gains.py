@@ -27,7 +27,7 @@ from gridpact.simulation.comparison.statistics import (
     compute_share_interval,
     describe_gains,
 )
-from gridpact.simulation.comparison.sweep_summary import format_summary
+from gridpact.simulation.comparison.sweep_summary import describe_periods, format_summary
 
 # Firm contracts on a naive forecast make some members lose.
 STREET = """\
@@ -99,6 +99,13 @@ def test_members_and_groups_have_the_gains_of_a_run_on_the_ledger(street, gains)
     row = gains.runs.filter(chosen).row(0, named=True)
     assert row["gini"] == groups["all members"]["gini"] == compute_gini(list(expected.values()))
     assert row["import_peak_w"] == -run.slots["metered_net_wh"].min()
+
+
+def test_runs_of_different_lengths_state_their_own_periods(street):
+    runs = gridpact.sweep(street, {"days": [1, 2]}, jobs=1)
+    periods = ["Thu 9 June 2016", "Thu 9 June 2016 to Fri 10 June 2016"]
+    assert runs["period"].to_list() == periods
+    assert "; ".join(periods) in describe_periods(runs)
 
 
 def test_cost_counts_stored_energy_and_differs_from_its_baseline_by_the_gain(gains):

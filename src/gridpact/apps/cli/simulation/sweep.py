@@ -44,7 +44,11 @@ def sweep(
     from gridpact.apps.api.sweep_results import PAGE
     from gridpact.apps.api.sweep_table import FILE, REASON
     from gridpact.apps.api.sweeps import sweep_gains
-    from gridpact.simulation.comparison.sweep_summary import TERMINAL_WIDTH, format_summary
+    from gridpact.simulation.comparison.sweep_summary import (
+        TERMINAL_WIDTH,
+        describe_periods,
+        format_summary,
+    )
     from gridpact.simulation.scenario.fields import values_from
     from gridpact.simulation.scenario.variants import VARIANTS_MAX
 
@@ -74,6 +78,7 @@ def sweep(
     reasons = Counter(filter(None, gains.runs.get_column(REASON, default=())))
     for reason, count in sorted(reasons.items()):
         typer.echo(f"{count:,} of them ran on the slower engine memory: {reason}")
+    typer.echo(fill(describe_periods(gains.runs), TERMINAL_WIDTH))
     typer.echo(f"\n{format_summary(gains.summary, gains.currency)}\n")
     if gains.warning:
         typer.echo(f"{fill(gains.warning, TERMINAL_WIDTH)}\n")
