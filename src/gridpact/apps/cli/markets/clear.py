@@ -89,7 +89,8 @@ def _build_command(name: str) -> Callable[..., None]:
             typer.echo(f"orders without energy, which were skipped: {skipped}")
         if name == "auction":
             _print_stage(1, "quotes that meet trade at their midpoint", trades)
-            _print_stage(2, "the rest trades at stage 1's mean price, within its limits", trades)
+            rule = "the rest trades at stage 1's unweighted average price, within its limits"
+            _print_stage(2, rule, trades)
         if output is not None:
             typer.echo(f"trades written to {output}")
 
