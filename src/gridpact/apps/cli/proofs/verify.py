@@ -50,10 +50,11 @@ def verify(
     validators: Annotated[
         Path | None,
         typer.Option(
-            help="For an invoice, a credit note or a proof from `ledger prove --decision`: a "
-            "folder with a validator's `node.json` and `genesis.json`, from a partner that you "
-            "trust. On pbft, a `genesis.json` with seats is enough. If the folder holds the "
-            "validator's ledger, a PDF's block, total, number and account are checked there.",
+            help="For an invoice or a credit note: the community's own folder, or that of a "
+            "partner's validator. The PDF's block, total, number and account are checked in its "
+            "ledger. To check only the validators' signatures, also on a proof from `ledger prove "
+            "--decision`, a folder with a trusted partner's `node.json` and `genesis.json` is "
+            "enough, or on pbft a `genesis.json` with seats.",
         ),
     ] = None,
     parent: Annotated[
@@ -79,7 +80,7 @@ def verify(
     has been cancelled, and 0 if the file agrees with what you gave.
 
     Example: `gridpact verify bill.proof --root 5f1c...`,
-    `gridpact verify 2026-0017.pdf --validators town`,
+    `gridpact verify 2026-0017.pdf --validators sonnfeld`,
     `gridpact verify 2026-0017.pdf --parent https://anchors.example.org --community sonnfeld`
     """
     from gridpact.ledger.kernel.proofs import ProofError
@@ -153,7 +154,12 @@ def _verify_pdf(
     from gridpact.apps.cli.proofs.partner_text import REASONS
     from gridpact.community.views.proofs.issued import Status
     from gridpact.community.views.proofs.trust import DocumentStatusError, UnconfirmedError
+    from gridpact.node.membership.layout import LEDGER
+    from gridpact.node.storage.store import DATABASE
 
+    # The `ledger` commands take the subfolder, so users give it here too.
+    if validators and validators.name == LEDGER and (validators / DATABASE).is_file():
+        validators = validators.parent
     proof = next((files[name] for name in files if name.endswith(".proof.json")), None)
     if proof is None or not files.get(XML):
         text = "contains no proof; give a community's invoice, credit note or contract"

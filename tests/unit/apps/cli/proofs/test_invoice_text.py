@@ -44,6 +44,7 @@ def test_a_partners_ledger_confirms_only_the_honest_invoice(invoices):
     assert (facts["trusted"], facts["recipient"]["status"]) == ("ledger", "confirmed")
     assert facts["result"] == "confirmed"
     assert WITNESS in call("verify", honest, "--validators", partner).out
+    assert call("verify", honest, "--validators", partner / "ledger", "--json").json == facts
     assert call("verify", forged, "--validators", partner).code == 1
 
 
