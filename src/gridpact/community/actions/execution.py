@@ -44,7 +44,7 @@ from gridpact.core.text.translation import Message, verbatim
 from gridpact.node.client.outages import NodeDownError
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Collection, Iterable, Mapping
     from pathlib import Path
 
     from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
@@ -133,10 +133,33 @@ def list_unanswered[Preview, Result](
     return unanswered
 
 
-def build_unanswered_stop(questions: Iterable[Finding], remedy: str) -> InputError:
-    """Return the error for a caller that cannot be asked, with a problem for each question."""
-    problems = [Problem("", finding.message, finding.code) for finding in questions]
-    text = f"Nothing was changed, because a question is open. Remove its cause, or {remedy}"
+def list_wrong_answers[Preview](
+    plan: Plan[Preview], answers: Iterable[str], unanswered: Iterable[str]
+) -> set[str]:
+    """Return the guessed or outdated answers to the questions that are still open."""
+    # An answer with another code may be meant for a later step of the same command.
+    prefixes = tuple(f"{answer.partition(':')[0]}:" for answer in unanswered)
+    valid = name_answers(plan.findings)
+    return {answer for answer in answers if answer.startswith(prefixes) and answer not in valid}
+
+
+def build_unanswered_stop(
+    unanswered: Mapping[str, list[Finding]], means: str, *, are_shown: bool = False
+) -> InputError:
+    """Return the error for a caller that cannot be asked.
+
+    Args:
+        means: the end of the sentence, which says how to give the answers.
+        are_shown: whether the caller has shown the questions; otherwise each gets a problem.
+    """
+    questions = [*chain(*unanswered.values())]
+    problems = [Problem("", item.message, item.code) for item in questions if not are_shown]
+    text = (
+        f"Nothing was changed, because a question is open. Remove its cause, or confirm it {means}"
+        if len(questions) == 1
+        else f"Nothing was changed, because {len(questions)} questions are open. Remove their "
+        f"causes, or confirm all of them at once {means}"
+    )
     return InputError([*problems, Problem("", verbatim(text).in_browser(UNANSWERED), "unanswered")])
 
 
@@ -170,8 +193,9 @@ def apply_plan[Preview, Result](
     """
     answers = [*session.accepted, *confirmed]
     if unanswered := list_unanswered(action, plan, answers):
-        remedy = f"continue with `accept={[*answers, *unanswered]}`."
-        raise build_unanswered_stop(chain(*unanswered.values()), remedy)
+        wrong = list_wrong_answers(plan, answers, unanswered)
+        accept = [answer for answer in (*answers, *unanswered) if answer not in wrong]
+        raise build_unanswered_stop(unanswered, f"with `accept={accept}`.")
     folder = session.office.folder
     if plan.needs_key:
         _ = session.key  # A wrong passphrase must not leave a row in the log.

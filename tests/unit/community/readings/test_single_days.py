@@ -115,6 +115,27 @@ def test_a_page_needs_a_tick_for_a_doubt_and_the_monthly_run_recalls_it(folder):
         assert 'data-finding="doubt_confirmed"' in client.get("/office/closing/2026-11/run").text
     findings = ApproveRun("2026-11").plan(Office.open(folder), TODAY).findings
     assert "doubt_confirmed" in list_codes(findings)
+    closing = call_once("community", "close", folder, "2026-11", "--dry-run", "--json")
+    recalled = [item.to_json() for item in findings if item.code == "doubt_confirmed"]
+    assert [f for f in closing.json["findings"] if f["code"] == "doubt_confirmed"] == recalled
+
+
+def test_a_true_doubt_can_be_confirmed_once_the_false_one_is_corrected(folder):
+    def write(factor):
+        factors = {1: 0.1, 2: factor}
+        return write_days(folder, range(STORED_DAYS, 30), lambda home, _: factors.get(home, 1))
+
+    questions = Community(folder).plan(write(10)).questions
+    faults = [str(item) for item in questions if item.code == "constant_factor"]
+    assert [text[:6] for text in faults if "absence" in text] == ["Home 1"]
+    both = call_once("community", "import", folder, *write(10).files).err
+    assert f"{len(questions)} questions" in both
+    outdated = [word for old in re.findall(r"--accept (\S+)", both) for word in ("--accept", old)]
+    command = "community", "import", folder, *write(1).files
+    again = call_once(*command, *outdated, "--accept=constant_factor:Home").err
+    answers = re.findall(r"--accept[ =](constant_factor\S+)", again)
+    assert answers == [a for a in Community(folder).plan(write(1)).answers if "constant" in a]
+    assert len(answers) == 1
 
 
 def test_readings_after_the_last_membership_are_named(folder):

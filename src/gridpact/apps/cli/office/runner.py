@@ -6,7 +6,6 @@ import sys
 from dataclasses import replace
 from functools import wraps
 from inspect import Signature, signature
-from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
@@ -21,7 +20,7 @@ from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from gridpact.community.actions.types import Action, ActionOutcome, Plan
     from gridpact.community.findings import Finding
@@ -130,9 +129,9 @@ class Runner:
             execution.require_released(action, self.office.folder, plan.findings)
         if unanswered := execution.list_unanswered(action, plan, accepted):
             if not can_ask:
-                remedy = f"continue with the command below.\n  {self._repeat_command(unanswered)}"
-                questions = chain(*unanswered.values()) if self.quiet else ()
-                raise execution.build_unanswered_stop(questions, remedy)
+                wrong = execution.list_wrong_answers(plan, accepted, unanswered)
+                means = f"with the command below.\n  {self._repeat_command(unanswered, wrong)}"
+                raise execution.build_unanswered_stop(unanswered, means, are_shown=not self.quiet)
             if not typer.confirm("Continue despite the warnings?", err=True):
                 raise InputError([Problem(self._name, "cancelled; nothing was written")])
         if plan.needs_key:
@@ -146,9 +145,14 @@ class Runner:
         execution.require_released(action, self.office.folder, outcome.findings)
         return outcome
 
-    def _repeat_command(self, answers: Iterable[str]) -> str:
-        """Return the command line of this command, extended by some answers."""
-        words = list(self._command.meta[TYPED_WORDS])
+    def _repeat_command(self, answers: Iterable[str], wrong: Collection[str]) -> str:
+        """Return the command line of this command, with some answers and without the wrong ones."""
+        words: list[str] = []
+        for word in self._command.meta[TYPED_WORDS]:
+            if word in wrong and words[-1:] == ["--accept"]:
+                words.pop()
+            elif word not in {f"--accept={answer}" for answer in wrong}:
+                words.append(word)
         end = words.index("--") if "--" in words else len(words)
         words[end:end] = (word for answer in answers for word in ("--accept", answer))
         return f"{self._command.command_path} {shlex.join(words)}"

@@ -34,6 +34,14 @@ def _advise_unit(factor: float) -> Message | str:
     return ""
 
 
+def _mention_absence(fault: Message, direction: int, factor: Decimal) -> Message:
+    """Add to a question on a low consumption that it need not be a fault."""
+    if direction == FEED_IN or factor >= 1:
+        return fault
+    absence = Message("The readings can also be right, for example during an absence.")
+    return join_messages(" ", fault, absence)
+
+
 def report_fault(
     code: str,
     name: str,
@@ -78,6 +86,8 @@ def report_fault(
     }[code]
     if code in {"constant_factor", "weak_plant"} and not is_alone:
         fault = join_messages(" ", fault, _advise_unit(float(factor)))
+    if code == "constant_factor":
+        fault = _mention_absence(fault, direction, factor)
     weak_level = Level.WARNING if is_explained else Level.CONFIRM
     level = weak_level if code == "weak_plant" else Level.CONFIRM
     return Finding(code, level, _add_days(name, ratios, fault))
@@ -110,6 +120,7 @@ def report_shift(name: str, direction: int, shift: Shift) -> Finding:
             quantity=name_quantity(direction),
             factor=factor,
         )
+        fault = _mention_absence(fault, direction, factor)
     text = Message(
         "{name}, from about {day} on: {fault}", name=name, day=shift.first_day, fault=fault
     )

@@ -54,6 +54,7 @@ def close(
     Example: `gridpact community close sonnfeld 2026-11`
     """
     from gridpact.community.actions.billing.documents import ClosePeriod
+    from gridpact.community.actions.readings.imports.checks import recall_doubts
     from gridpact.community.actions.types import Plan
     from gridpact.community.views.billing.trial import assume_billed, compare_totals
     from gridpact.core.text.amounts import counted
@@ -67,6 +68,8 @@ def close(
     # A dry run must not even complete an interrupted command.
     plan = action.plan(office, runner.session.today) if dry_run else runner.plan(action)
     runner.report(plan.findings)
+    if plan.preview:
+        runner.report(recall_doubts(office, period))
     if dry_run:
         drafts = [
             {

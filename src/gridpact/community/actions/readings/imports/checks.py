@@ -71,14 +71,16 @@ def recall_doubts(office: Office, period: str) -> list[Finding]:
     """Return the notes of `note_doubts` from the imports that had readings of a period."""
     first_day, last_day = office.settings.days_of(period)
     findings = (item for row in select_requests(office.folder) for item in row.findings)
-    return [
-        item
+    # A monthly run logs the notes that it has recalled, so they can be stored twice.
+    doubts = {
+        str(item): item
         for item in findings
         if item.code == "doubt_confirmed"
         and isinstance(days := item.message.parameters["days"], DayRange)
         and days[0] <= last_day
         and first_day <= days[1]
-    ]
+    }
+    return list(doubts.values())
 
 
 def _describe_late_days(office: Office, plan: Import) -> Message | None:
