@@ -20,6 +20,8 @@ class RequestConfig:
     """Genesis rules of the market; `tie` and `fee_payer` are copied from the scenario."""
     offer_spread_permille: int | None = None
     """Standard deviation of offers around the suggested price; None for the version's default."""
+    energy_weight_percent: int = 0
+    """Weight of a member's energy in its own price. At 0, buyers request at their limit."""
     spill: bool = False
     """Whether generation that was offered but not sold is curtailed."""
 

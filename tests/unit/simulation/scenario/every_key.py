@@ -257,6 +257,7 @@ recent_gates = 2
 scarcity_percent = 50
 gates = 3
 offer_spread_permille = 100
+energy_weight_percent = 25
 spill = true
 """
 IMPORTS = """

@@ -27,6 +27,7 @@ class RequestSettings(SettingsReader):
         return RequestConfig(
             rules=read_rules(market),
             offer_spread_permille=spread_permille if market.has("offer_spread_permille") else None,
+            energy_weight_percent=market.integer("energy_weight_percent", 0, 100, default=0),
             spill=market.boolean("spill", default=False),
         )
 

@@ -16,6 +16,7 @@ from gridpact.markets.requests.rules import request_market
 from gridpact.markets.requests.settings import get_request_config, get_spread_permille
 from gridpact.markets.requests.simulated.price_expectation import ExpectedPrices
 from gridpact.markets.requests.simulated.request_times import RequestSchedule
+from gridpact.markets.requests.simulated.side_prices import BuyingPrices, compute_selling_price
 from gridpact.markets.requests.suggested_price import band_of
 from gridpact.markets.requests.terms import RequestBody, RequestPayload, SupplyCall, call_key
 from gridpact.simulation.runner.baseline import simulate_baseline
@@ -54,6 +55,9 @@ class RequestAgents(HouseholdAgents):
             for member in scenario.members
         ]
         self._payer = scenario.fee_payer
+        self._buying = BuyingPrices(
+            self._config.energy_weight_percent, self._config.rules.recent_gates
+        )
         self._sold_wh: list[int] = []
         """Energy that each member sold in the current slot."""
         self._gates: list[GateResult] = []
@@ -83,7 +87,8 @@ class RequestAgents(HouseholdAgents):
         for gate in range(self._gates_per_slot):
             if gate:
                 await self._outbox.move([slot], Phase.OPEN)
-            requested = await self._request(index, gate)
+            requests = self._price_requests(index, gate)
+            requested = await self._send(Kind.REQUEST, index, gate, requests)
             (call,) = await self._outbox.engine.values(
                 [call_key(self._scenario.market_id, start_s)]
             )
@@ -96,6 +101,8 @@ class RequestAgents(HouseholdAgents):
             if offered:
                 trades = await self._trades(index)
             if isinstance(call, SupplyCall):
+                accepted_wh = sum(trade.energy_wh for trade in trades) - before_wh
+                self._buying.record_gate(requests, accepted_wh)
                 self._gates.append(
                     GateResult(
                         start_s,
@@ -103,7 +110,7 @@ class RequestAgents(HouseholdAgents):
                         len(offered),
                         call.requested_wh,
                         sum(offered.values()),
-                        sum(trade.energy_wh for trade in trades) - before_wh,
+                        accepted_wh,
                         call.suggested_micro_per_kwh,
                     )
                 )
@@ -112,8 +119,8 @@ class RequestAgents(HouseholdAgents):
             self._sold_wh[trade.seller] += trade.energy_wh
         return AgreedTrades(self._expected_wh, trades)
 
-    async def _request(self, index: int, gate: int) -> dict[int, int]:
-        """Submit each member's demand at its limit after all fees; return energies by row."""
+    def _price_requests(self, index: int, gate: int) -> dict[int, tuple[int, int]]:
+        """Return (Wh, price) by member row. No price exceeds the member's limit after all fees."""
         band = band_of(self._tariffs[index], self._payer)
         parts_wh = {
             row: turns.part_wh(gate, max(0, -expected))
@@ -122,13 +129,18 @@ class RequestAgents(HouseholdAgents):
             )
         }
         if not band:
-            return await self._send(Kind.REQUEST, index, gate, {})
+            return {}
         highest = self._compute_own_limits(index, self._payer).highest_micro_per_kwh
         limits = (highest - self._population.shares.fees_micro_per_kwh).clip(max=band[-1]).tolist()
         wanted = {
             row: (wh, limits[row]) for row, wh in parts_wh.items() if wh and limits[row] in band
         }
-        return await self._send(Kind.REQUEST, index, gate, wanted)
+        if not self._config.energy_weight_percent:
+            return wanted
+        return {
+            row: (wh, min(limit, self._buying.compute_price(band, wh)))
+            for row, (wh, limit) in wanted.items()
+        }
 
     async def _offer(
         self,
@@ -145,16 +157,16 @@ class RequestAgents(HouseholdAgents):
         left_wh = list(self._expected_wh)
         for trade in trades:
             left_wh[trade.seller] -= trade.energy_wh
-        band, suggested = band_of(self._tariffs[index], self._payer), call.suggested_micro_per_kwh
+        band = band_of(self._tariffs[index], self._payer)
         lowest = self._compute_own_limits(index, self._payer).lowest_micro_per_kwh.tolist()
         offered = {
-            row: (wh, max(lowest[row], self._price(index, gate, row, suggested)))
+            row: (wh, max(lowest[row], self._price(index, gate, row, call, wh)))
             for row, wh in enumerate(left_wh)
             if wh > 0 and row not in requested and lowest[row] < band.stop
         }
         return await self._send(Kind.SUPPLY_OFFER, index, gate, offered)
 
-    def _price(self, index: int, gate: int, row: int, suggested: int) -> int:
+    def _price(self, index: int, gate: int, row: int, call: SupplyCall, surplus_wh: int) -> int:
         """Draw an offer price that is at least the owner's reserve price.
 
         The reserve price is the feed-in tariff or, for a household that sells from its battery, the
@@ -168,7 +180,14 @@ class RequestAgents(HouseholdAgents):
         plans = home is not None and home.planning.plans_storage
         prices = self._prices if plans else self._tariffs
         reserve, _ = price_limits(self._payer, prices[index])
-        return choose_offer_price(suggested, factor, reserve, band)
+        price = compute_selling_price(
+            call.suggested_micro_per_kwh,
+            band,
+            self._config.energy_weight_percent,
+            surplus_wh,
+            call.requested_wh,
+        )
+        return choose_offer_price(price, factor, reserve, band)
 
     async def _send(
         self, kind: Kind, index: int, gate: int, orders: Mapping[int, tuple[int, int]]
