@@ -7,9 +7,7 @@ from tests.support.searches import search, sized
 from gridpact.papers.cesdt23.paper import PAPER
 
 SMALL_SWEEPS = {
-    "community.study.GATES": 2,
-    "community.study.SHARES": (10, 30, 50, 70, 90),
-    "community.study.SIZES": (15, 120),
+    "community.study.VARIANTS": {"loads twice as large": {"load_factor": 2}},
 }
 """The smaller sweeps with which the experiments run in CI."""
 
@@ -30,4 +28,5 @@ def test_the_manual_gives_the_verdicts_of_the_experiments(studies):
 
 @search
 def test_the_command_and_the_function_give_the_papers_figures(studies, tmp_path):
-    check_page(PAPER, studies, tmp_path, numbered=())
+    figures = [f"figure {number}" for number in range(3, 11)]
+    check_page(PAPER, studies, tmp_path, numbered=("table 1", "table 2", *figures))

@@ -8,6 +8,7 @@ from tests.unit.apps.cli.small_run import call
 from gridpact.node.engine.identity import MEMORY
 from gridpact.papers.cesdt23.community import study
 from gridpact.papers.cesdt23.community.days import (
+    ALL,
     CONSUMERS,
     GENERATORS,
     Day,
@@ -15,42 +16,71 @@ from gridpact.papers.cesdt23.community.days import (
     per_home_kwh,
     simulate_day,
 )
-from gridpact.papers.cesdt23.community.homes import PEAK_HOURS, neighbourhood, sydney
+from gridpact.papers.cesdt23.community.homes import PEAK_HOURS, build_neighbourhood, close_market
 from gridpact.papers.cesdt23.community.price import (
     SUPPLY_WH,
     price_path,
     requests_by_minute,
     staggered_requests_by_minute,
 )
-from gridpact.papers.cesdt23.paper import PAPER
+from gridpact.papers.cesdt23.paper import PAPER, list_headlines
 from gridpact.papers.claims import Verdict
+from gridpact.papers.page import Study, percent
 from gridpact.simulation.reports.totals import accounts_of
 from gridpact.simulation.runner import run_scenario
 
 HOMES = 10
 
 
+def draw(generators: int, *, trading: bool = True, seed: int = 1):
+    scenario = build_neighbourhood(HOMES, 100 * generators // HOMES, seed)
+    return scenario if trading else close_market(scenario)
+
+
 @pytest.fixture(scope="module")
 def days() -> dict[tuple[int, bool], Day]:
     """Ten homes of which 3 or 7 generate, with the market and without."""
     return {
-        (generators, trading): simulate_day(
-            neighbourhood(sydney(), HOMES, generators, 1, trading=trading)
-        )
+        (generators, trading): simulate_day(draw(generators, trading=trading))
         for generators in (3, 7)
         for trading in (True, False)
     }
 
 
 def test_consumers_pay_less_where_more_generate(days: dict[tuple[int, bool], Day]) -> None:
-    """Our loads are fitted, so only the trend is tested. Source: 4.2, figure 10."""
+    """Our loads are stand-ins, so only the trend is tested. Source: 4.2, figure 10."""
     few, many = (cost_share([days[generators, True]], CONSUMERS) for generators in (3, 7))
     assert many < few < 1
     assert cost_share([days[3, False]], CONSUMERS) == pytest.approx(1)
 
 
+def test_every_headline_changes_without_the_market(days) -> None:
+    def list_ours(*, trading: bool) -> list[str]:
+        by_share = {share: [days[3, trading]] for share in study.SHARES}
+        result = Study("community", "", "", [], {"with_market": by_share})
+        return [row.ours for row in list_headlines({"community": result})]
+
+    trading, alone = list_ours(trading=True), list_ours(trading=False)
+    assert alone[0].startswith(percent(1))
+    assert all(ours != control for ours, control in zip(trading, alone, strict=True))
+
+
+def test_only_the_same_seed_gives_the_same_day(days) -> None:
+    assert simulate_day(draw(3)) == days[3, True] != simulate_day(draw(3, seed=2))
+
+
+def test_trades_only_move_money_between_the_groups(days) -> None:
+    """Without the feed-in price, all homes together pay just what they import from the grid."""
+    day = days[3, True]
+    retail = [0.131] * 7 + [0.213] * 7 + [0.525] * 6 + [0.213] * 2 + [0.131] * 2
+    imported = sum(wh * price for wh, price in zip(day.grid_wh, retail, strict=True)) / 1000
+    assert day.cost_without_feed_in[ALL] == pytest.approx(imported)
+    assert day.cost_without_feed_in[CONSUMERS] == day.cost[CONSUMERS]
+    assert day.cost_less_stored[GENERATORS] <= day.cost[GENERATORS]
+
+
 def test_a_generator_earns_less_where_more_generate(days: dict[tuple[int, bool], Day]) -> None:
-    """With our fitted loads, more generators share the same demand."""
+    """More generators share the same demand."""
     few, many = (
         cost_share([days[generators, False]], GENERATORS)
         - cost_share([days[generators, True]], GENERATORS)
@@ -71,9 +101,7 @@ def test_neighbours_take_load_off_the_grid_at_its_peak(days: dict[tuple[int, boo
 @pytest.mark.parametrize("generators", [1, 7])
 def test_the_paired_run_equals_the_studys_day_without_a_market(generators: int) -> None:
     """Homes plan by the prices that they expect from the market, but not in the paired run."""
-    scenarios = (
-        neighbourhood(sydney(), HOMES, generators, 1, trading=trading) for trading in (True, False)
-    )
+    scenarios = (draw(generators, trading=trading) for trading in (True, False))
     trading, alone = (
         accounts_of(run_scenario(scenario, Path(), engine=MEMORY)) for scenario in scenarios
     )
@@ -111,13 +139,13 @@ def test_the_study_gives_the_papers_amounts_but_no_distance_from_them(
     claims = {claim["name"]: claim for claim in done.json["claims"]}
     assert claims["consumers' cost if 30 % of homes generate"]["theirs"] == "68.3\u00a0%"
     amounts = [claim for claim in claims.values() if claim["theirs"].endswith("%")]
-    assert len(amounts) == 6
+    assert len(amounts) == 5
     assert not any(character.isdigit() for claim in amounts for character in claim["gap"])
-    assert "Cost of consumers" in (tmp_path / "out" / "index.html").read_text("utf-8")
+    assert "Cost of homes without PV" in (tmp_path / "out" / "index.html").read_text("utf-8")
 
 
 @pytest.mark.parametrize("generators", [3, 7])
-def test_fitted_loads_decide_no_amount_and_refute_no_trend(
+def test_stand_in_data_decide_no_amount_and_refute_no_trend(
     days: dict[tuple[int, bool], Day], generators: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Every simulated day is the same here, so each of the paper's trends fails its test."""

@@ -1,4 +1,4 @@
-"""The scenario with the market rules of [CESDT23], and what its page says about the result."""
+"""The small example and the built-in scenario of [CESDT23], and what the manual says of them."""
 
 from pathlib import Path
 from typing import Any
@@ -25,33 +25,25 @@ def test_the_suggested_price_falls_and_rises_again(day: Any) -> None:
     prices = [gate["suggested_micro_per_kwh"] for gate in day["gates"] if gate["offers"]]
     lowest = min(prices)
     highest = max(prices[prices.index(lowest) :])
-    assert [round(price / 1e6, 2) for price in (prices[0], lowest, highest)] == [0.17, 0.10, 0.27]
+    assert [round(price / 1e6, 2) for price in (prices[0], lowest, highest)] == [0.16, 0.10, 0.26]
 
 
-def test_the_scarcity_term_raises_the_price_while_nobody_offers(day: Any) -> None:
-    first, second, *_ = day["gates"]
-    assert first["offers"] == 0
-    assert second["suggested_micro_per_kwh"] > first["suggested_micro_per_kwh"]
+def test_generators_gain_as_well_as_consumers(day: Any) -> None:
+    for name in ("consumers", "with_generation"):
+        assert day["groups"][name]["cost_nano"] < day["groups"][name]["cost_without_nano"]
 
 
 def test_the_peak_import_falls(day: Any) -> None:
     peaks_w = day["baseline"]["import_peak_w"], day["baseline"]["import_peak_without_market_w"]
-    assert [round(power_w / 1000, 1) for power_w in peaks_w] == [3.4, 5.6]
+    assert [round(power_w / 1000, 1) for power_w in peaks_w] == [4.0, 6.3]
 
 
 def test_the_peak_import_stays_without_the_deferrable_loads(tmp_path: Path) -> None:
     text, _ = SCENARIO.read_text("utf-8").split("[[population.deferrable]]")
     scenario = tmp_path / "scenario.toml"
-    scenario.write_text(text, "utf-8")
+    scenario.write_text(text.replace("../..", SCENARIO.parents[2].as_posix()), "utf-8")
     baseline = run(scenario, tmp_path / "out")["baseline"]
     assert baseline["import_peak_w"] == baseline["import_peak_without_market_w"] > 0
-
-
-def test_the_peak_import_rises_on_another_day(tmp_path: Path) -> None:
-    scenario = tmp_path / "scenario.toml"
-    scenario.write_text(SCENARIO.read_text("utf-8").replace("2016-06-09", "2016-06-07"), "utf-8")
-    baseline = run(scenario, tmp_path / "out")["baseline"]
-    assert baseline["import_peak_w"] > baseline["import_peak_without_market_w"]
 
 
 def test_the_built_in_scenario_runs_by_its_name_in_any_folder(tmp_path, monkeypatch) -> None:

@@ -21,6 +21,7 @@ from gridpact.core.registry import MARKETS
 from gridpact.lab.demo_village.presets import PAPERS
 from gridpact.lab.faulty_providers import KINDS
 from gridpact.lab.simulator.schedule import PROTOCOLS
+from gridpact.simulation.scenario.loader import BUILTIN
 
 ROOT = Path(__file__).resolve().parents[2]
 MARKET = "Run the paper's market"
@@ -101,7 +102,7 @@ def find_wrong_words(line: str) -> list[str]:
 def is_valid(parameter: str, value: str) -> bool:
     if parameter in CHOICES:
         return all(choice in CHOICES[parameter] for choice in value.split(","))
-    if (parameter, value) == ("scenario", "aeps22"):
+    if parameter == "scenario" and value in {"aeps22", *BUILTIN}:
         return True
     return bool(FREE_VALUE.fullmatch(value)) or (ROOT / value).is_file()
 

@@ -28,7 +28,7 @@ from gridpact.markets.requests.settings import RequestConfig
 from gridpact.markets.requests.simulated import price_expectation
 from gridpact.markets.requests.simulated.request_times import RequestSchedule
 from gridpact.node.verification.audit import audit_ledger
-from gridpact.papers.cesdt23.community.homes import neighbourhood, sydney
+from gridpact.papers.cesdt23.community.homes import build_neighbourhood
 from gridpact.simulation.reports.markdown import write_markdown
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.reports.summary import run_json
@@ -177,7 +177,7 @@ def test_members_spread_their_full_demand_over_individual_gates(gates: int, perc
 
 def street_with_boilers(*, trading: bool) -> Scenario:
     """Thirty homes with a boiler that may run at any time; half have PV and a battery."""
-    street = neighbourhood(sydney(), 30, 15, 1, trading=trading)
+    street = build_neighbourhood(30, 50, 1, load_factor=2, gates=1, energy_weight_percent=0)
     boiler = DeferrablePattern(
         name="boiler",
         energy_wh=4_000,
@@ -217,7 +217,7 @@ def test_deferrable_energy_is_requested_when_neighbours_have_the_most_surplus(
     by_tariff = paid_nano()
     assert all(pays <= before for pays, before in zip(waiting, alone, strict=True))
     assert [round(sum(costs) / 1e9, 1) for costs in (alone, by_tariff, waiting)] == [
-        119.7,
-        101.1,
+        109.5,
         92.4,
+        84.3,
     ]

@@ -2,15 +2,11 @@
 
 from collections.abc import Mapping, Sequence
 
+import numpy as np
+
 from gridpact.core.units import MICRO_PER_CURRENCY
-from gridpact.papers.cesdt23.community.days import (
-    CONSUMERS,
-    GENERATORS,
-    Day,
-    cost_share,
-    per_home_kwh,
-)
-from gridpact.papers.cesdt23.community.homes import HOURS
+from gridpact.papers.cesdt23.community.days import Day, per_home_kwh
+from gridpact.papers.cesdt23.community.homes import HOURS, read_profile_types
 from gridpact.papers.cesdt23.community.price import (
     GATES,
     GATES_PER_HOUR,
@@ -22,43 +18,40 @@ from gridpact.papers.cesdt23.community.price import (
 )
 from gridpact.papers.plots import Line, Plot, draw_lines
 
-SHOWN = (10, 30, 50, 70, 90)
-"""Percentages of generating households that the hourly plots show."""
 HALF = 50
 AXES = ("hour of the day", "kWh per hour")
 MINUTES_SHOWN = 180
-FITTED_COSTS = "The costs rest on fitted loads, so the paper's are not drawn beside them."
 
 ByShare = Mapping[int, Sequence[Day]]
 """Simulated days by percentage of generating households."""
 
 
-def cost_plots(trading: ByShare, alone: ByShare) -> list[Plot]:
-    """Plot consumers' and generators' costs by share of generating homes, as in figure 10."""
-
-    def line(name: str, days: ByShare, group: str, colour: str, *, dashed: bool = False) -> Line:
-        ours = [100 * cost_share(sample, group) for sample in days.values()]
-        return Line(name, list(days), ours, colour, dashed=dashed, marks=not dashed)
-
-    axes = ("homes that generate (%)", "% of grid-only cost")
+def draw_inputs() -> list[Plot]:
+    """Plot the profiles from which homes are drawn (figures 3 and 4)."""
+    plants, loads = read_profile_types("pv"), read_profile_types("load")
+    mean_kwh = np.mean(list(loads.values()), axis=0).tolist()
     return [
         draw_lines(
-            "consumers",
-            "Cost of consumers",
-            "Without the market the cost is always 100 %. The more households generate, the more "
-            f"hours neighbours can supply, and the lower the price. {FITTED_COSTS}",
-            axes,
-            [line("with the market", trading, CONSUMERS, "a")],
+            "plants",
+            "Generation of the three types of plant",
+            "Each plant has 5 kW, and faces north, east or west. The paper averages three plants "
+            "over the month, whereas ours are computed for a clear sky and so yield more than "
+            "they would on an average day.",
+            AXES,
+            [
+                Line(name, range(HOURS), kwh, colour)
+                for (name, kwh), colour in zip(plants.items(), "dbc", strict=True)
+            ],
         ),
         draw_lines(
-            "generators",
-            "Cost of households with PV and a battery",
-            "Negative values are net income. As more households generate, each sells less and at "
-            f"a lower price, so its benefit from the market shrinks. {FITTED_COSTS}",
-            axes,
+            "loads",
+            f"Consumption of the {len(loads)} types of home",
+            "Each curve is the mean November day of a measured home in New South Wales. An "
+            "average home uses about a quarter of what a plant generates.",
+            AXES,
             [
-                line("with the market", trading, GENERATORS, "b"),
-                line("without", alone, GENERATORS, "b", dashed=True),
+                *(Line("", range(HOURS), kwh, "grid") for kwh in loads.values()),
+                Line("mean", range(HOURS), mean_kwh, "b", marks=True),
             ],
         ),
     ]
@@ -66,7 +59,7 @@ def cost_plots(trading: ByShare, alone: ByShare) -> list[Plot]:
 
 def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
     """Plot hourly demand and grid import (figures 5 to 9); `sizes` is keyed by number of homes."""
-    shares = {f"{share} % generate": trading[share] for share in SHOWN if share in trading}
+    shares = {f"{share} % generate": days for share, days in trading.items()}
     counts = {f"{homes} homes": days for homes, days in sizes.items()}
     half = trading[HALF]
     return [
@@ -76,23 +69,24 @@ def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
             "Half of the households generate. Neighbours supply the energy between the two lines.",
             AXES,
             [
-                Line("needs", range(HOURS), per_home_kwh(half, "need_wh"), "e"),
+                Line("needs", range(HOURS), per_home_kwh(half, "need_wh"), "a"),
                 Line("from the grid", range(HOURS), per_home_kwh(half, "grid_wh"), "grid"),
             ],
         ),
         _by_hour(
             "need-by-size",
             "Demand per household, by number of households",
-            "Demand depends on which households are sampled, not on their number.",
+            "The curves nearly coincide, as in the paper, because all homes are drawn from the "
+            "same profiles. Demand is what a home needs beyond its own plant and battery.",
             "need_wh",
             counts,
         ),
         _by_hour(
             "grid-by-size",
             "Grid import per household, by number of households",
-            "The import at noon falls as households are added, as in the paper. Over the whole "
-            "day, 15 households supply each other about as well as 300 do. These runs have one "
-            "round an hour, without the paper's random intervals.",
+            "In the paper, the import at noon falls as homes are added. Ours shows no clear trend. "
+            "A tenth of the homes generate here, because with many more no home would import at "
+            "noon. The spikes are hours in which the batteries charge instead of selling.",
             "grid_wh",
             counts,
         ),
@@ -106,7 +100,8 @@ def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
         _by_hour(
             "grid",
             "Grid import per household",
-            "If half of the households generate, neighbours supply all demand in the afternoon.",
+            "The more homes generate, the longer neighbours replace the grid. The night changes "
+            "little, because the batteries start the day empty.",
             "grid_wh",
             shares,
         ),
@@ -134,7 +129,7 @@ def minute_plot(homes: int) -> Plot:
     return draw_lines(
         "requests",
         f"Requests of {homes} homes at each gate",
-        "Our random intervals of 5 to 60 minutes spread the requests, but nearly double their "
+        "Our random intervals of 10 to 60 minutes spread the requests, but also raise their "
         "number. Hourly requests at staggered times spread them without adding any.",
         ("minute", "requests"),
         [
@@ -151,10 +146,9 @@ def price_plot() -> Plot:
         "price",
         "Mean price under constant demand",
         "Our default price is a mean of accepted offers. The cheapest offers are accepted first, "
-        "so it falls to the floor in a surplus and hardly rises in a shortage. The paper's prices, "
-        "(5) and (6), also have a weighted term for energy, which our default drops. The curves "
-        "with scarcity_percent = 25 are therefore nearer to the paper, but the form and weight of "
-        "their term are ours.",
+        "so it falls to the floor in a surplus and hardly rises in a shortage. A term for energy, "
+        "here the ledger's scarcity_percent = 25, corrects that. The days above leave this term to "
+        "the members, who add it to their own prices.",
         ("gate", "price per kWh, between 0.08 and 0.27"),
         [
             Line(
@@ -177,16 +171,3 @@ def local_supply_share(days: Sequence[Day]) -> float:
     """Return the fraction of the households' demand that neighbours supply."""
     need_wh = sum(sum(day.need_wh) for day in days)
     return 1 - sum(sum(day.grid_wh) for day in days) / need_wh
-
-
-def size_plot(sizes: ByShare) -> Plot:
-    """Plot the local supply share against the number of households (the paper's figures 6, 7)."""
-    shares = [100 * local_supply_share(days) for days in sizes.values()]
-    return draw_lines(
-        "sizes",
-        "Demand supplied by neighbours, by number of households",
-        "30 % of the households generate, and all request once an hour. Each mean is over at "
-        "least 120 households.",
-        ("homes", "%"),
-        [Line("served", list(sizes), shares, "a", marks=True)],
-    )

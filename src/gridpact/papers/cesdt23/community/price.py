@@ -17,8 +17,8 @@ SUPPLY_WH = SUPPLIERS * OFFER_WH
 SPREAD = 0.05
 MINUTES = 60
 HOURS_COUNTED = 24
-GATES_PER_HOUR = 12
-"""Gates per hour. Source: 4.1, (14), for random intervals. Ours: their 5 to 60 minutes."""
+GATES_PER_HOUR = 6
+"""Gates per hour. Source: 4.1, (14), for random intervals. Ours: their 10 to 60 minutes."""
 
 
 def price_path(scarcity_percent: int, requested_wh: int, seed: int = 1) -> list[int]:
