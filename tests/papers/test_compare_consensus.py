@@ -4,7 +4,6 @@ import json
 
 import polars as pl
 import pytest
-from plotly.io import renderers
 from tests.support.street import offend, street
 
 import gridpact
@@ -20,7 +19,7 @@ def favour_home_4(row):
     return 1 + 9 * (row.member == "home-4")
 
 
-def test_a_score_runs_beside_the_papers_protocols_and_equals_a_single_run(tmp_path, monkeypatch):
+def test_a_score_runs_beside_the_papers_protocols_and_equals_a_single_run(tmp_path):
     scenario = street(days=2, market=SCORES, misconduct=[offend("default", 4)])
     name = "@<b>mine"
     compared = gridpact.compare_consensus(
@@ -38,9 +37,7 @@ def test_a_score_runs_beside_the_papers_protocols_and_equals_a_single_run(tmp_pa
     total_s = compared.days.filter(variant=name, seed=seed)["cumulative_commit_s"][-1]
     assert total_s == pytest.approx(sum(row.commit.commit_us for row in rounds) / 1e6)
 
-    monkeypatch.setattr(renderers, "default", "plotly_mimetype")  # as in a notebook
-    (displayed,) = compared.figures["commit-time"]._repr_mimebundle_().values()
-    drawn = displayed["data"][0]["y"]
+    drawn = compared.figures["commit-time"].data[0].y
     last_day = compared.days.filter(variant=name, billing_day=pl.col("billing_day").max())
     assert drawn[-1] == pytest.approx(last_day["cumulative_commit_s"].mean())
     assert len(json.loads((tmp_path / "study.json").read_bytes())["runs"]) == 2 * 4

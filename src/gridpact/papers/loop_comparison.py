@@ -5,10 +5,12 @@ from dataclasses import dataclass
 from itertools import cycle, zip_longest
 
 import numpy as np
+import plotly.graph_objects as go
 import polars as pl
 
 from gridpact.core.units import MS_PER_S
 from gridpact.papers.loop_runs import LoopRun
+from gridpact.papers.notebook_plots import convert_plot
 from gridpact.papers.page import Study, Table, short
 from gridpact.papers.plots import COLOURS, Line, Plot, draw_lines
 from gridpact.simulation.reports.page.plots import escape_label
@@ -42,8 +44,8 @@ class ConsensusComparison:
     offline or propose wrong blocks on that day."""
     leaders: pl.DataFrame
     """One row per `variant`, `seed` and `leader`, with the number of rounds that it `wins`."""
-    figures: dict[str, Plot]
-    """The plots `commit-time`, `wins` and `misbehaving`, which a notebook displays."""
+    figures: dict[str, go.Figure]
+    """The Plotly figures `commit-time`, `wins` and `misbehaving`, which a notebook displays."""
 
     def __repr__(self) -> str:
         return repr(self.summary)
@@ -73,7 +75,7 @@ def compare_runs(own: Runs, papers: Runs) -> ConsensusComparison:
         frame,
         pl.DataFrame(days),
         pl.DataFrame(leaders),
-        {plot.figure.name: plot for plot in _draw_plots(own, papers)},
+        {plot.figure.name: convert_plot(plot) for plot in _draw_plots(own, papers)},
     )
 
 
@@ -136,8 +138,8 @@ def _draw_plots(own: Runs, papers: Runs) -> list[Plot]:
     ]
 
 
-def build_page(comparison: ConsensusComparison, scenario: str) -> Study:
-    """Return the page of a comparison on the scenario with this name."""
+def build_page(comparison: ConsensusComparison, own: Runs, papers: Runs, scenario: str) -> Study:
+    """Return the page of these runs' comparison, on the scenario with this name."""
     seeds = ", ".join(map(str, comparison.runs["seed"].unique(maintain_order=True)))
     rows = [(name, *map(short, means)) for name, *means in comparison.summary.rows()]
     return Study(
@@ -146,6 +148,6 @@ def build_page(comparison: ConsensusComparison, scenario: str) -> Study:
         "Each variant ran the whole scenario, with the same members and the same simulated "
         f"network. All values are means over the seeds ({seeds}), and commit time and messages "
         "are per round. Solid lines are your variants, and dashed ones are for comparison.",
-        [Table("Results", ("variant", *_MEANS.values()), rows), *comparison.figures.values()],
+        [Table("Results", ("variant", *_MEANS.values()), rows), *_draw_plots(own, papers)],
         {name: getattr(comparison, name).to_dicts() for name in ("runs", "days", "leaders")},
     )

@@ -14,6 +14,7 @@ from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder
 from gridpact.lab.closed_loop.loop import ClosedLoop
 from gridpact.lab.simulator.timed.replicas import SECOND_US
 from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.scenario import builtin_scenario
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +46,11 @@ class LoopRun:
             weight = sum(day.weights.get(name, 0) for name in offenders)
             percentages.append(100 * weight / sum(day.weights.values()))
         return percentages
+
+
+def load_seeds(name: str, seeds: int) -> list[Scenario]:
+    """Return a built-in scenario with the seeds 1, 2 and so on."""
+    return [builtin_scenario(name, seed=seed) for seed in range(1, seeds + 1)]
 
 
 def create_voters(scenario: Scenario) -> ClosedLoop:

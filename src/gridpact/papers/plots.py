@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from gridpact.core.text.palette import LIGHT
 from gridpact.simulation.reports.export.tables import csv_text
 from gridpact.simulation.reports.page.plots import Figure, Spec, frame, title
 
@@ -45,23 +44,6 @@ class Plot:
     title: str
     caption: str
     figure: Figure
-
-    def _repr_mimebundle_(self, **options: object) -> object:
-        """Let a notebook display the plot, in the colours for a light background."""
-        from plotly.graph_objects import Figure as PlotlyFigure
-
-        heading = {"title": {"text": self.title, "y": 0.97}, "margin": {"t": 90}}
-        layout = _resolve_colours(self.figure.layout | heading | {"paper_bgcolor": "@paper"})
-        return PlotlyFigure(_resolve_colours(self.figure.data), layout)._repr_mimebundle_(**options)
-
-
-def _resolve_colours(value: object) -> object:
-    """Replace each `@name` in a plot's specification by its colour, as a page's script does."""
-    if isinstance(value, dict):
-        return {key: _resolve_colours(item) for key, item in value.items()}
-    if isinstance(value, list):
-        return [_resolve_colours(item) for item in value]
-    return LIGHT[value[1:]] if isinstance(value, str) and value.startswith("@") else value
 
 
 def draw_lines(

@@ -16,13 +16,12 @@ from gridpact.consensus.raft import Profile
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import Scenario
-from gridpact.core.output_files import require_output_folder
 from gridpact.core.user_functions import show_value
 from gridpact.lab.closed_loop.elections import Elections
 from gridpact.ledger.scores.voting import DELEGATED
 from gridpact.papers.loop_comparison import ConsensusComparison, build_page, compare_runs
 from gridpact.papers.loop_runs import LoopRun, create_voters, run_loop
-from gridpact.papers.page import PAGE
+from gridpact.papers.report import check_folder
 from gridpact.simulation.scenario.consensus_tables import SCORES
 
 Variant = Mapping[str, Any]
@@ -72,7 +71,7 @@ def compare_consensus(
     references = _list_references(first)
     _check_variants(first, variants, references)
     if out is not None:
-        require_output_folder(Path(out), {PAGE, "study.json"})
+        check_folder(Path(out))
     later_seeds = range(first.seed + 1, first.seed + seeds)
     seeded = [first, *(choose_scenario(scenario, days=days, seed=seed) for seed in later_seeds)]
 
@@ -93,7 +92,7 @@ def compare_consensus(
         warnings.warn(remark, SettingWarning, stacklevel=3)
     comparison = compare_runs(own, papers)
     if out is not None:
-        build_page(comparison, first.name).write(Path(out))
+        build_page(comparison, own, papers, first.name).write(Path(out))
     return comparison
 
 

@@ -4,15 +4,14 @@ from dataclasses import asdict, dataclass, field
 from numbers import Integral
 from os import PathLike
 from pathlib import Path
-from typing import Any
 
 import plotly.graph_objects as go
 import polars as pl
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.markup import Html, text_of
-from gridpact.core.text.palette import LIGHT
 from gridpact.papers.catalogue import SEEDS_MAX, SEEDS_MIN, load_paper
+from gridpact.papers.notebook_plots import convert_plot
 from gridpact.papers.page import MINUS, Table
 from gridpact.papers.plots import Plot
 from gridpact.papers.report import PaperReport, check_folder
@@ -66,7 +65,7 @@ def paper(
                 tables[exhibit.place] = _convert_table(table)
                 captions[exhibit.place] = table.words
             case Plot() as plot:
-                figures[exhibit.place] = _convert_plot(plot)
+                figures[exhibit.place] = convert_plot(plot)
                 captions[exhibit.place] = plot.caption
             case reason:
                 captions[exhibit.place] = reason
@@ -85,23 +84,3 @@ def _convert_table(table: Table) -> pl.DataFrame:
         values = digits.cast(pl.Float64, strict=False)
         columns.append(texts if values.has_nulls() else values)
     return pl.DataFrame(columns)
-
-
-def _convert_plot(plot: Plot) -> go.Figure:
-    figure = go.Figure(_paint(plot.figure.data), _paint(plot.figure.layout))
-    figure.update_layout(
-        title=plot.title,
-        template="none",
-        paper_bgcolor=LIGHT["paper"],
-        margin_t=plot.figure.layout["margin"]["t"] + 60,
-    )
-    return figure
-
-
-def _paint(value: Any) -> Any:
-    """Replace the palette's names, such as `@bid`, by their colours on a light background."""
-    if isinstance(value, dict):
-        return {key: _paint(item) for key, item in value.items()}
-    if isinstance(value, list | tuple):
-        return [_paint(item) for item in value]
-    return LIGHT[value[1:]] if isinstance(value, str) and value.startswith("@") else value

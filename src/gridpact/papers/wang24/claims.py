@@ -16,8 +16,10 @@ from gridpact.papers.claims import (
     on_stand_in,
     unknown,
 )
+from gridpact.papers.outline import describe_spread
 from gridpact.papers.page import percent
-from gridpact.papers.wang24.auction.study import BUYER_GAIN, FITTED, SELLER_GAIN
+from gridpact.papers.wang24.auction.stages import NEW_QUOTES
+from gridpact.papers.wang24.auction.study import BUYER_GAIN, SELLER_GAIN
 from gridpact.papers.wang24.delegates.study import PLAIN, SEATED, SEATED_BY_LOT, SOON, SOON_BY_LOT
 
 ONE_READING = "untested, because only our reading of section 4.2 contradicts it"
@@ -30,10 +32,16 @@ def _median(studies: Studies, variant: str) -> list[float]:
     ]
 
 
-def _gain(claim: str, theirs: float) -> PaperClaim:
-    """Return the claim of a published gain, which our fitted data cannot test."""
-    check = from_claim("auction", claim)
-    return PaperClaim("4.1", claim, percent(theirs), on_own_design(FITTED, check))
+def describe_gain(studies: Studies, side: str, rule: str = NEW_QUOTES) -> str:
+    """Format the gain of the `sellers` or `buyers` under a rule for the second stage."""
+    return describe_spread(numbers(studies, "auction", side, rule).tolist(), percent)
+
+
+def _gain(claim: str, side: str, theirs: float) -> PaperClaim:
+    """Return the claim of a published gain, which our data cannot test."""
+    reason = "the amount follows from the day's generation and the quotes, which are ours"
+    check = from_numbers(lambda studies: describe_gain(studies, side), lambda _: True)
+    return PaperClaim("4.1", claim, percent(theirs), on_own_design(reason, check))
 
 
 CLAIMS = (
@@ -41,10 +49,10 @@ CLAIMS = (
         "4.1",
         "hourly loads of three buyers and generation of four sellers",
         "from the data sets ElectricityLoadDiagrams and NREL",
-        unknown("our copy names neither the day nor the series", "each hour of a year, SimBench"),
+        unknown("our copy names neither the day nor the series", "a year of SimBench"),
     ),
-    _gain("sellers' gain over the feed-in tariff", SELLER_GAIN),
-    _gain("buyers' saving against the retail tariff", BUYER_GAIN),
+    _gain("sellers' gain over the feed-in tariff", "sellers", SELLER_GAIN),
+    _gain("buyers' saving against the retail tariff", "buyers", BUYER_GAIN),
     PaperClaim(
         "4.1",
         "the market runs as a contract on a private Ethereum chain",

@@ -4,6 +4,8 @@ from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from statistics import fmean
 
+import numpy as np
+
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, PERMILLE
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.ledger.settlement.scores import PAPER_RULES, ScoreRules
@@ -16,25 +18,27 @@ from gridpact.papers.claims import (
     compare_with_control,
     from_claim,
     from_numbers,
-    not_simulated,
     numbers,
     on_own_design,
     on_stand_in,
     unknown,
 )
-from gridpact.papers.xiong23.consensus.claims import FITTED_DELAYS, FITTED_VOLUMES, credit_curves
+from gridpact.papers.page import percent
+from gridpact.papers.xiong23.consensus.claims import FITTED_VOLUMES, credit_curves
 from gridpact.papers.xiong23.consensus.elections import ELECTIONS
 from gridpact.papers.xiong23.consensus.figures import certificate_parts
 from gridpact.papers.xiong23.consensus.market import BUYERS, SALE_EVERY, SELLERS, simulate_season
 from gridpact.papers.xiong23.consensus.rounds import ROUNDS
-from gridpact.papers.xiong23.consensus.savings import EQUAL_US, SCENARIOS, scenarios
 from gridpact.papers.xiong23.consensus.study import SEED
 from gridpact.papers.xiong23.contracts.season import TARIFF
 from gridpact.papers.xiong23.contracts.study import is_rising
+from gridpact.papers.xiong23.weighted_raft import CommitTimes
 
 CHI_SQUARED_MAX = 58.3
 """Chi-squared critical value at p = 0.001 for 200 elections among 30 equal participants."""
 CENT = 0.01
+PLAIN_RANGE_MAX_MS = 2
+"""Largest range of commit times that count as equal; only signing and disk writes vary."""
 BAND_MAX = 10
 """Widest range, in points, of a credit score that counts as settled: twice the periodic decay."""
 DRIFT_MAX = 2
@@ -44,27 +48,22 @@ SALES = range(2 * SALE_EVERY, ROUNDS, SALE_EVERY)
 LINKS = "depends on the link delays, which we drew because our copy gives none"
 OUR_INPUTS = "untested, because our inputs and our reading of the formulas decide the result"
 
-Totals = list[list[tuple[int, float, float, float]]]
-"""For each leader, rows of (rounds, plain s, weighted s, saved)."""
 
-EQUAL_LINKS: Control[Totals] = Control(
-    "all links have the same delay",
-    lambda _: [scenario.table() for scenario in scenarios(SEED, EQUAL_US)],
+def get_runs(studies: Studies, key: str = "runs") -> Sequence[CommitTimes]:
+    """Return the closed loop's run for each seed, or its run `without_participation`."""
+    runs: Sequence[CommitTimes] = numbers(studies, "closed loop", key)
+    return runs
+
+
+NO_PARTICIPATION = Control(
+    "no points for participation, with the first seed",
+    lambda studies: get_runs(studies, "without_participation"),
 )
 
 
-def _totals(studies: Studies) -> Totals:
-    by_leader = numbers(studies, "consensus", "numbers", "scenarios")
-    return [by_leader[leader] for leader in SCENARIOS]
-
-
-def _weighted_ms(totals: Totals) -> list[tuple[float, float]]:
-    """Return each leader's mean round time in the first and in the last quarter of the season."""
-    means = []
-    for (rounds, _, first, _), *_, (_, _, before, _), (_, _, last, _) in totals:
-        # Rounding to microseconds keeps floating-point noise from passing as a difference.
-        means.append((round(1000 * first / rounds, 3), round(1000 * (last - before) / rounds, 3)))
-    return means
+def _measure_plain_range(studies: Studies) -> float:
+    """Return the largest difference between two days' plain rounds in any run, in ms."""
+    return max(float(np.ptp(run.plain_ms / run.rounds)) for run in get_runs(studies))
 
 
 def _chi_squared(won: Mapping[str, int]) -> float:
@@ -74,7 +73,7 @@ def _chi_squared(won: Mapping[str, int]) -> float:
 
 
 def _get_winners(studies: Studies, kind: str) -> Mapping[str, int]:
-    won: Mapping[str, int] = numbers(studies, "consensus", "numbers", f"winners_{kind}")
+    won: Mapping[str, int] = numbers(studies, "elections", f"winners_{kind}")
     return won
 
 
@@ -162,14 +161,14 @@ def _count_moves(parts: Mapping[str, Sequence[float]]) -> int:
 
 def _count_rising(studies: Studies) -> int:
     """Count the total scores whose mean in the season's second half is clearly above the start."""
-    totals = numbers(studies, "consensus", "numbers", "scores").values()
+    totals = numbers(studies, "elections", "scores").values()
     return sum(fmean(scores[len(scores) // 2 :]) > scores[0] + DRIFT_MAX for scores in totals)
 
 
 def _drift(studies: Studies) -> float:
     """Return the largest drift of a mean total score in the second half of the season."""
     moved = []
-    for scores in numbers(studies, "consensus", "numbers", "scores").values():
+    for scores in numbers(studies, "elections", "scores").values():
         quarter = len(scores) // 4
         third, last = scores[2 * quarter : 3 * quarter], scores[3 * quarter :]
         moved.append(abs(fmean(last) - fmean(third)))
@@ -273,14 +272,20 @@ CLAIMS = (
         "146, 24, 30",
         on_own_design(
             FITTED_VOLUMES,
-            from_claim("consensus", "weighted Raft: elections won by participants 1 / 2 / 5"),
+            from_claim("elections", "weighted Raft: elections won by participants 1 / 2 / 5"),
         ),
     ),
     PaperClaim(
         "5.2.2, figures 1 to 3",
         "rounds of plain Raft all take equally long",
         "yes",
-        not_simulated("links have fixed delays in our model, so plain rounds cannot differ"),
+        by_construction(
+            "links have fixed delays, so the leader always waits for the same replies",
+            from_numbers(
+                lambda studies: f"they differ by at most {_measure_plain_range(studies):.1f} ms",
+                lambda studies: _measure_plain_range(studies) < PLAIN_RANGE_MAX_MS,
+            ),
+        ),
     ),
     PaperClaim(
         "5.2.2, figures 1 to 3",
@@ -288,13 +293,15 @@ CLAIMS = (
         "yes, with three leaders",
         on_stand_in(
             compare_with_control(
-                _totals,
-                lambda totals: all(last < first for first, last in _weighted_ms(totals)),
-                lambda totals: "; ".join(
-                    f"{first:.1f} to {last:.1f} ms" for first, last in _weighted_ms(totals)
+                get_runs,
+                lambda runs: all(
+                    first > last for first, last in (r.first_and_last_ms for r in runs)
                 ),
-                EQUAL_LINKS,
-                chosen=f"means of the first and the last 50 rounds; {LINKS}",
+                lambda runs: "; ".join(
+                    "{:.1f} to {:.1f} ms".format(*run.first_and_last_ms) for run in runs
+                ),
+                NO_PARTICIPATION,
+                chosen=f"means of the first and the last quarter of the days; {LINKS}",
             ),
             OUR_INPUTS,
         ),
@@ -305,15 +312,18 @@ CLAIMS = (
         "yes, with three leaders",
         on_stand_in(
             compare_with_control(
-                _totals,
-                lambda totals: all(
-                    earlier[3] < later[3] for rows in totals for earlier, later in pairwise(rows)
+                get_runs,
+                lambda runs: all(
+                    max(0, run.measure_saving(run.quarter_days)) < run.measure_saving()
+                    for run in runs
                 ),
-                lambda totals: "; ".join(
-                    f"{100 * rows[0][3]:.1f} to {100 * rows[-1][3]:.1f} %" for rows in totals
+                lambda runs: "; ".join(
+                    f"{percent(run.measure_saving(run.quarter_days))} to "
+                    f"{percent(run.measure_saving())}"
+                    for run in runs
                 ),
-                EQUAL_LINKS,
-                chosen=f"after 50 and after 200 rounds; {LINKS}",
+                NO_PARTICIPATION,
+                chosen=f"after a quarter of the days and after all; {LINKS}",
             ),
             OUR_INPUTS,
         ),
@@ -324,14 +334,23 @@ CLAIMS = (
         "not in our copy",
         unknown(
             "our copy lacks these tables, and gives no link delays",
-            "our own table, from random data",
+            "our own table, from the closed loop",
         ),
     ),
     PaperClaim(
         "5.2.3",
         "time that weighted Raft saves in 200 rounds",
         "about 9 %",
-        on_own_design(FITTED_DELAYS, from_claim("consensus", "total time saved after 200 rounds")),
+        on_stand_in(
+            compare_with_control(
+                get_runs,
+                lambda runs: all(run.measure_saving() > 0 for run in runs),
+                lambda runs: "; ".join(percent(run.measure_saving()) for run in runs),
+                NO_PARTICIPATION,
+                chosen=f"the test asks only for a saving, because the amount {LINKS}",
+            ),
+            OUR_INPUTS,
+        ),
     ),
     PaperClaim(
         "5.3.1, figure 7",
@@ -366,7 +385,7 @@ CLAIMS = (
             "the curve plots equations (14), (15) and (24), with a limit of 100 points where our "
             "copy reads 0",
             compare_with_control(
-                lambda studies: numbers(studies, "consensus", "numbers", "credit", "complying"),
+                lambda studies: numbers(studies, "elections", "credit", "complying"),
                 _rises_with_dips,
                 lambda credit: (
                     f"{credit[-1]:.1f} after {len(credit)} rounds, with "
@@ -386,7 +405,7 @@ CLAIMS = (
         by_construction(
             "equations (16) and (17) multiply credit by the delivered share, here 70 %",
             compare_with_control(
-                lambda studies: numbers(studies, "consensus", "numbers", "credit", "defaulting"),
+                lambda studies: numbers(studies, "elections", "credit", "defaulting"),
                 lambda credit: credit[-1] < 1,
                 lambda credit: (
                     f"{credit[9]:.1f} after 10, {credit[-1]:.1f} after {len(credit)} rounds"
@@ -408,9 +427,7 @@ CLAIMS = (
             "equation (20) scores the share of certificates held, and we script the sales; the "
             "test reads only this part of the weight",
             compare_with_control(
-                lambda studies: _count_moves(
-                    numbers(studies, "consensus", "numbers", "certificates")
-                ),
+                lambda studies: _count_moves(numbers(studies, "elections", "certificates")),
                 lambda moves: moves == len(SALES),
                 lambda moves: f"on {moves} of {len(SALES)} days with a sale",
                 Control(

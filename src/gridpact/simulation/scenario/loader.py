@@ -120,8 +120,8 @@ def load_scenario(
     return scenario
 
 
-def builtin_scenario(name: str = "rural-day") -> Scenario:
-    """Read a scenario that ships with the package.
+def builtin_scenario(name: str = "rural-day", *, seed: int | None = None) -> Scenario:
+    """Read a scenario that ships with the package, with its own seed or another.
 
     >>> builtin_scenario().name
     'rural-day'
@@ -132,7 +132,7 @@ def builtin_scenario(name: str = "rural-day") -> Scenario:
     if name not in BUILTIN:
         message = f"{shown(name)} is not a built-in scenario; allowed: {', '.join(BUILTIN)}"
         raise InputError([Problem("scenario", message)])
-    return load_scenario(_locate_builtin(name))
+    return load_scenario(_locate_builtin(name), seed=seed)
 
 
 def _locate_builtin(name: str) -> Path:

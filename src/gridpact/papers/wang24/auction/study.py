@@ -12,7 +12,6 @@ from gridpact.papers.wang24.auction.year import (
     RETAIL,
     SELLERS,
     AuctionResults,
-    Days,
     Quoting,
     clear_days,
     load_year,
@@ -152,7 +151,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     rng = np.random.default_rng(SEED)
     random = clear_days(days, lambda _: rng.random(TRADERS))
     progress(2, steps)
-    sample = Days(days.load_wh[:, ::DAY_STRIDE], days.sun_wh[:, ::DAY_STRIDE])
+    sample = days.take_every(DAY_STRIDE)
     shading: dict[str, list[float]] = {}
     for number, markup in enumerate(MARKUPS):
         for name, quoting in (

@@ -1,15 +1,16 @@
 """A year of three buyers and four sellers, cleared hourly by the production auction code."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.core.model import TieRule
 from gridpact.core.units import SECONDS_PER_HOUR, money_nano
+from gridpact.ledger.orderbook.matching import Trades, match_quotes
 from gridpact.ledger.orderbook.orders import Orders
-from gridpact.markets.auction.matching import match
+from gridpact.markets.auction.matching import SECOND_STAGE, match
 from gridpact.simulation.scenario.simbench import INTERVAL_S, read_profiles
 
 if TYPE_CHECKING:
@@ -30,6 +31,10 @@ Quoting = Callable[[int], "FloatArray"]
 """Maps the index of an hour to each trader's markup (buyers first), as a fraction of the spread
 between the two grid prices. A markup of 0 is a truthful quote.
 """
+Requoting = Callable[["IntArray", int], "IntArray"]
+"""Maps the first quotes of one side's remaining traders, and the first stage's mean price, to their
+new quotes. All are in micro-yuan per kWh.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +45,10 @@ class Days:
     """Load of the three buyers, shape (3, days, 24)."""
     sun_wh: IntArray
     """PV generation of the four sellers, shape (4, days, 24)."""
+
+    def take_every(self, stride: int) -> Days:
+        """Return a sample of the days."""
+        return Days(self.load_wh[:, ::stride], self.sun_wh[:, ::stride])
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,8 +83,8 @@ class AuctionResults:
         return 1 - share
 
 
-def load_year() -> Days:
-    """Load the bundled profiles for the year 2016."""
+def load_year(sun_share: float = SUN_SHARE) -> Days:
+    """Load the bundled profiles for the year 2016, with this ratio of generation to load."""
     profiles, _ = read_profiles()
     per_hour = SECONDS_PER_HOUR // INTERVAL_S
 
@@ -86,7 +95,7 @@ def load_year() -> Days:
         energies: IntArray = np.rint(hourly * (mean_wh / means)[:, None, None]).astype(np.int64)
         return energies
 
-    sun_wh = SUN_SHARE * DAY_WH * len(BUYERS) / len(SELLERS)
+    sun_wh = sun_share * DAY_WH * len(BUYERS) / len(SELLERS)
     return Days(scale(BUYERS, DAY_WH), scale(SELLERS, sun_wh))
 
 
@@ -95,8 +104,15 @@ def honest(_: int) -> FloatArray:
     return np.zeros(len(BUYERS) + len(SELLERS))
 
 
-def clear_days(days: Days, quoting: Quoting = honest) -> AuctionResults:
-    """Clear every hour; unmatched energy is traded with the grid."""
+def clear_days(
+    days: Days, quoting: Quoting = honest, requoting: Requoting | None = None
+) -> AuctionResults:
+    """Clear every hour; unmatched energy is traded with the grid.
+
+    Args:
+        requoting: the new quotes of the second stage. Without it, the ledger's auction quotes the
+            mean price for the remaining traders.
+    """
     paid = np.zeros(days.load_wh.shape[:2], np.int64)
     earned = np.zeros(days.sun_wh.shape[:2], np.int64)
     for number in range(len(paid[0]) * HOURS):
@@ -110,7 +126,10 @@ def clear_days(days: Days, quoting: Quoting = honest) -> AuctionResults:
         markups = np.rint((RETAIL - FEED_IN) * quoting(number)).astype(np.int64)
         bids = _orders(RETAIL - markups[buyers], load[buyers], RETAIL)
         offers = _orders(FEED_IN + markups[len(BUYERS) + sellers], sun[sellers], FEED_IN)
-        trades = match(bids, offers, TieRule.PRO_RATA).trades
+        if requoting is None:
+            trades = match(bids, offers, TieRule.PRO_RATA).trades
+        else:
+            trades = match_at_two_gates(bids, offers, requoting)
         # A trade replaces energy that would have been bought from and sold to the grid.
         saved = trades.payment_nano - RETAIL * trades.energy_wh
         gained = trades.income_nano - FEED_IN * trades.energy_wh
@@ -118,6 +137,30 @@ def clear_days(days: Days, quoting: Quoting = honest) -> AuctionResults:
         np.add.at(earned[:, day], sellers[trades.offer], gained)
     return AuctionResults(
         paid, earned, RETAIL * days.load_wh.sum(axis=2), FEED_IN * days.sun_wh.sum(axis=2)
+    )
+
+
+def match_at_two_gates(bids: Orders, offers: Orders, requoting: Requoting) -> Trades:
+    """Match the quotes, publish their mean price, and match the remaining traders' new quotes.
+
+    Source: [WANG24], 3.2.2. Ours: no new quote is beyond the grid's prices.
+    """
+    first = match_quotes(bids, offers, TieRule.PRO_RATA)
+    mean = first.reference_price_micro_per_kwh
+    bid_rows = np.flatnonzero(first.remaining_bid_wh)
+    offer_rows = np.flatnonzero(first.remaining_offer_wh)
+    if mean is None or not len(bid_rows) or not len(offer_rows):
+        return first.trades
+    bid_quotes = requoting(bids.price_micro_per_kwh[bid_rows], mean).clip(FEED_IN, RETAIL)
+    offer_quotes = requoting(offers.price_micro_per_kwh[offer_rows], mean).clip(FEED_IN, RETAIL)
+    second = match_quotes(
+        _orders(bid_quotes, first.remaining_bid_wh[bid_rows], RETAIL),
+        _orders(offer_quotes, first.remaining_offer_wh[offer_rows], FEED_IN),
+        TieRule.PRO_RATA,
+    ).trades
+    stage = np.full_like(second.stage, SECOND_STAGE)
+    return first.trades.followed_by(
+        replace(second, stage=stage, bid=bid_rows[second.bid], offer=offer_rows[second.offer])
     )
 
 

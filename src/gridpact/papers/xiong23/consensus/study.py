@@ -37,7 +37,7 @@ from gridpact.papers.xiong23.consensus.figures import (
     total_scores,
     winners_plot,
 )
-from gridpact.papers.xiong23.consensus.rounds import NEAR_US, ROUNDS, draw_rtts_us
+from gridpact.papers.xiong23.consensus.rounds import NEAR_US, ROUNDS, by_endowment, draw_rtts_us
 from gridpact.papers.xiong23.consensus.savings import (
     BOUNDS_US,
     LEADER,
@@ -64,6 +64,31 @@ LEAD = (
 )
 
 
+def run_elections_and_scores(progress: Progress = lambda *_: None) -> Study:
+    """Hold the elections of section 5.2.1, and compute the scores of section 5.3."""
+    season = season_of(SEED)
+    elections = weighted_elections(season)
+    progress(1, 2)
+    won, plain = winners(elections), winners(plain_elections(SEED))
+    progress(2, 2)
+    weights = [by_endowment(board, {}, 0) for board in season.boards]
+    complying, defaulting = credit_curves(ROUNDS)
+    numbers = {
+        "winners_weighted": won,
+        "winners_plain": plain,
+        "won_by_heaviest": sum(
+            votes.get(election.winner) == max(votes.values())
+            for election, votes in zip(elections, weights, strict=True)
+        ),
+        "credit": {"complying": complying, "defaulting": defaulting},
+        "certificates": certificate_parts(season),
+        "scores": total_scores(season),
+    }
+    plots = [winners_plot(won, plain), *credit_plots(complying, defaulting, season)]
+    claims = score_claims() + election_claims(won, plain)
+    return Study("elections", "Elections and scores", "", plots, numbers, claims)
+
+
 def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study:
     """Run all simulations and compare them with the paper."""
     steps = len(BOUNDS_US) + len(WANTED) + len(SWEEP_MS) + 3
@@ -84,27 +109,21 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
     progress(next(done), steps)
     crashed = crash_savings(seeds)
     progress(next(done), steps)
-    won = winners(weighted_elections(season_of(SEED)))
-    plain = winners(plain_elections(SEED))
-    complying, defaulting = credit_curves(ROUNDS)
+    basics = run_elections_and_scores()
     three, one_crash = scenarios(SEED), crash(SEED)
-    claims = score_claims() + election_claims(won, plain) + saving_claims(saved)
+    claims = [*basics.claims, *saving_claims(saved)]
     claims += failure_claims(points[-1], crashed) + timeout_claims(sweep[0], wan[-1])
     attacks = attack_raft(draw_rtts_us(SEED, NEAR_US)[LEADER], LEADER)
     progress(next(done), steps)
     numbers: dict[str, object] = {
         "seeds": seeds,
-        "winners_weighted": won,
-        "winners_plain": plain,
+        **basics.numbers,
         "winners_plain_hardened": winners(plain_elections(SEED, profile=Profile.HARDENED)),
         "scenarios": {scenario.leader: scenario.table() for scenario in three},
         "savings": saved,
         "correlation": points,
         "crash": crashed,
         "timeouts": [*sweep, *wan],
-        "credit": {"complying": complying, "defaulting": defaulting},
-        "certificates": certificate_parts(season_of(SEED)),
-        "scores": total_scores(season_of(SEED)),
     }
     return Study(
         "consensus",
@@ -112,13 +131,12 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
         f"{LEAD} Averages are over {seeds} seeds, with standard error.",
         [
             _time_table(three),
-            winners_plot(won, plain),
             *scenario_plots(three),
             saving_plot(saved),
             correlation_plot(points),
             crash_plot(one_crash),
             timeout_plot(sweep),
-            *credit_plots(complying, defaulting, season_of(SEED)),
+            *basics.parts,
             _attack_table(attacks),
         ],
         {
