@@ -98,7 +98,7 @@ class PaperReport:
             Section("readings", "How we read the paper", _render_readings(paper.readings)).folded,
             Section("verdicts", "Verdicts on all claims", _render_verdicts(self.claims)).folded,
         )
-        body = tag("div", header, main, tag("footer", paper.citation), class_="paper")
+        body = tag("div", header, main, tag("footer", paper.citation), class_="paper-page")
         figures = [
             _rename_figure(exhibit, exhibit.part)
             for exhibit in self.exhibits
