@@ -23,7 +23,7 @@ SEEDS_MAX = 1000
 
 def load_paper(name: str) -> Paper:
     """Return the paper with this name, in upper or lower case, or raise InputError."""
-    if not isinstance(name, str) or name.lower() not in PAPERS:
+    if str(name).lower() not in PAPERS:
         raise InputError([Problem("paper", f"{name!r} is not one of: {', '.join(PAPERS)}")])
     paper: Paper = import_module(PAPERS[name.lower()]).PAPER
     return paper

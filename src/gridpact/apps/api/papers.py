@@ -1,7 +1,6 @@
 """`paper`: a paper's experiments, with its tables as data frames and its figures as plots."""
 
 from dataclasses import asdict, dataclass, field
-from numbers import Integral
 from os import PathLike
 from pathlib import Path
 
@@ -49,7 +48,7 @@ def paper(
     """
     chosen = load_paper(name)
     if seeds is not None:
-        if not isinstance(seeds, Integral) or not SEEDS_MIN <= seeds <= SEEDS_MAX:
+        if seeds not in range(SEEDS_MIN, SEEDS_MAX + 1):
             text = f"{seeds!r} is not an integer from {SEEDS_MIN} to {SEEDS_MAX}"
             raise InputError([Problem("seeds", text)])
         seeds = int(seeds)

@@ -53,7 +53,7 @@ def run_case_study(seeds: int, progress: Progress = lambda *_: None) -> Study:
         gains["rolling"].append((alone - sample.rolling_costs).tolist())
         step()
     hourly = compute_rolling_gains(green, perfect)
-    parts = [
+    parts: list[Table | Plot] = [
         _tabulate_devices(window),
         _draw_profiles(window),
         positions_plot(window, day, rolling_day(without_green(window), PERFECT, 0)),
