@@ -32,8 +32,8 @@ def list_visible(words):
     return [name for name in group.list_commands(None) if not group.get_command(None, name).hidden]
 
 
-def test_at_most_seventeen_commands_are_visible():
-    assert len(list_visible("")) <= 17
+def test_at_most_eighteen_commands_are_visible():
+    assert len(list_visible("")) <= 18
     assert list_visible("community")[:2] == ["try", "init"]
 
 

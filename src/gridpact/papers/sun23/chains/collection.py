@@ -17,7 +17,6 @@ from functools import partial
 from pathlib import Path
 from random import Random
 from statistics import median
-from time import thread_time
 
 from nacl.bindings import crypto_sign, crypto_sign_open
 
@@ -68,7 +67,7 @@ class CollectionResult:
     loss: float
     """Fraction of packets that were lost."""
     median_ms: float
-    """Median latency of the readings that arrived."""
+    """Median latency of the readings that arrived, without the time for computing."""
     longest_ms: float
     packets: float
     """Packets per reading in both directions, excluding TCP's bare acknowledgements."""
@@ -103,11 +102,6 @@ class Line:
             self.waited_s += wait_s
             wait_s *= 2
 
-    @property
-    def now_s(self) -> float:
-        """Simulated link time plus CPU time, from an arbitrary origin."""
-        return self.waited_s + thread_time()
-
 
 def collect_all() -> list[CollectionResult]:
     """Collect readings over each transport, with and without packet loss.
@@ -130,10 +124,10 @@ def collect(way: str, network: Network, readings: int = READINGS) -> CollectionR
     )
     times_ms = []
     for number in range(readings):
-        began_s = line.now_s
+        began_s = line.waited_s
         arrived_s = send(Random(number).randbytes(READING_BYTES))
         if arrived_s is not None:
-            times_ms.append(1000 * (arrived_s - began_s))
+            times_ms.append(round(1000 * (arrived_s - began_s), 3))
     return CollectionResult(
         way,
         network.loss,
@@ -164,7 +158,7 @@ def _send_by_udp(
                 sender.send(data)
                 received, address = collector.recvfrom(PACKET_BYTES_MAX)
                 crypto_sign_open(received, public_key)
-                arrived_s = arrived_s or line.now_s
+                arrived_s = arrived_s or line.waited_s
                 if is_answered and line.carry(len(ANSWER)):
                     collector.sendto(ANSWER, address)
                     sender.recv(PACKET_BYTES_MAX)
@@ -224,7 +218,7 @@ def _send_by_tls(
         sender.send(line, collector)
         collector.shake_hands()
         collector.tls.read(len(reading))
-        arrived_s = line.now_s
+        arrived_s = line.waited_s
     for _ in range(CLOSING_PACKETS):
         line.repeat(0)
     return arrived_s

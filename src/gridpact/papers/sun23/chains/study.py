@@ -236,7 +236,7 @@ def _collecting_table(collected: Sequence[CollectionResult]) -> Table:
         ],
         f"{READINGS} readings of {READING_BYTES} bytes, with a one-way delay of 10 ms. Lost is "
         "the share of all packets that are dropped, and missing is the number of readings that "
-        "never arrive.",
+        "never arrive. Times are simulated, and exclude computing.",
     )
 
 
