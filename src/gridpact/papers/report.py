@@ -172,7 +172,8 @@ def _render_verdicts(claims: Sequence[EvaluatedClaim]) -> Html:
     lacking = [
         claim for claim in claims if (claim.theirs, claim.verdict) == (NOT_IN_COPY, Verdict.UNKNOWN)
     ]
-    places = "; ".join(dict.fromkeys(claim.name.partition(": ")[0] for claim in lacking))
+    named = dict.fromkeys(claim.name.partition(": ")[0] for claim in lacking)
+    places = "; ".join(f"section {place}" if place[0].isdigit() else place for place in named)
     note = f"These parts cannot be compared, because our copy lacks their numbers: {places}."
     items = [tag("p", note)] if lacking else []
     for claim in claims:
