@@ -33,7 +33,9 @@ def test_a_score_runs_beside_the_papers_protocols_and_equals_a_single_run(tmp_pa
 
     seed = compared.runs["seed"].max()
     options = {"engine": "weighted-raft", "profile": "paper", "score": favour_home_4}
-    rounds = gridpact.run(scenario, seed=seed, **options).result.consensus.rounds
+    single = gridpact.run(scenario, seed=seed, **options).result.consensus
+    rounds, savings = single.rounds, compared.runs.filter(seed=seed)["saving_percent"]
+    assert (savings[0], savings[2]) == (pytest.approx(single.saving_percent), None)
     total_s = compared.days.filter(variant=name, seed=seed)["cumulative_commit_s"][-1]
     assert total_s == pytest.approx(sum(row.commit.commit_us for row in rounds) / 1e6)
 

@@ -19,6 +19,7 @@ Runs = Mapping[str, Sequence[LoopRun]]
 """The runs of each variant, one for each seed."""
 _MEANS = {
     "commit_ms": "commit time (ms)",
+    "saving_percent": "saving (%)",
     "messages": "messages",
     "leaders": "different leaders",
     "replaced_leaders": "replaced leaders",
@@ -37,7 +38,8 @@ class ConsensusComparison:
     runs: pl.DataFrame
     """One row per `variant` and `seed`, with its `engine`, `profile` and `score`. `commit_ms` and
     `messages` are means per round, and `misbehaving_percent` is the mean of `days`. `leaders`
-    counts different members, `replaced_leaders` failed turns, and `late_orders` missed gates."""
+    counts different members, `replaced_leaders` failed turns, and `late_orders` missed gates.
+    `saving_percent` is the commit time saved over the protocol's `baseline`, if it has one."""
     days: pl.DataFrame
     """One row per `variant`, `seed` and `billing_day`. `cumulative_commit_s` sums all rounds so
     far. `misbehaving_percent` is the share of the voting weight of members that default, are
@@ -69,7 +71,7 @@ def compare_runs(own: Runs, papers: Runs) -> ConsensusComparison:
                 for day, total_s, misbehaving in zip(*series, strict=True)
             ]
             leaders += [key | {"leader": name, "wins": n} for name, n in run.wins.most_common()]
-    frame = pl.DataFrame(runs)
+    frame = pl.DataFrame(runs, schema_overrides={"saving_percent": pl.Float64})
     return ConsensusComparison(
         frame.group_by("variant", maintain_order=True).agg(pl.col(list(_MEANS)).mean()),
         frame,
@@ -85,6 +87,8 @@ def _summarise_run(run: LoopRun) -> dict[str, object]:
         "engine": run.consensus.protocol,
         "profile": run.consensus.profile,
         "score": run.consensus.score,
+        "baseline": run.consensus.baseline,
+        "saving_percent": run.consensus.saving_percent,
         "commit_ms": MS_PER_S * run.cumulative_commit_s[-1] / len(rounds),
         "messages": sum(row.commit.messages for row in rounds) / len(rounds),
         "leaders": len(run.wins),
@@ -114,8 +118,9 @@ def _draw_plots(own: Runs, papers: Runs) -> list[Plot]:
         draw_lines(
             "commit-time",
             "Cumulative commit time",
-            "A flatter line is a faster protocol. A failed leader adds the time that the others "
-            "need to replace it.",
+            "A flatter line means less time in consensus. The time also depends on the links of "
+            "each variant's leaders, on leaders that fail, and on Raft's additional rounds for "
+            "participation points.",
             ("day", "simulated seconds"),
             average(lambda run: run.cumulative_commit_s),
         ),
@@ -141,13 +146,21 @@ def _draw_plots(own: Runs, papers: Runs) -> list[Plot]:
 def build_page(comparison: ConsensusComparison, own: Runs, papers: Runs, scenario: str) -> Study:
     """Return the page of these runs' comparison, on the scenario with this name."""
     seeds = ", ".join(map(str, comparison.runs["seed"].unique(maintain_order=True)))
-    rows = [(name, *map(short, means)) for name, *means in comparison.summary.rows()]
+    means = comparison.summary.fill_null(np.nan)  # `short` shows these as n/a.
+    rows = [(name, *map(short, values)) for name, *values in means.rows()]
+    saving = (
+        "The saving compares a protocol with its paper's baseline on the same rounds: weighted "
+        "Raft with plain Raft under the same leader, SDBFT with PBFT, and DPoS by score with "
+        "classic DPoS. Judge a score for Raft by this column, because the row raft elects other "
+        "leaders, whose links may be faster or slower."
+    )
+    table = Table("Results", ("variant", *_MEANS.values()), rows, saving)
     return Study(
         "consensus-comparison",
         f"Scores and protocols in {scenario}",
-        "Each variant ran the whole scenario, with the same members and the same simulated "
+        "Each variant ran the scenario with the same members and the same simulated "
         f"network. All values are means over the seeds ({seeds}), and commit time and messages "
         "are per round. Solid lines are your variants, and dashed ones are for comparison.",
-        [Table("Results", ("variant", *_MEANS.values()), rows), *_draw_plots(own, papers)],
+        [table, *_draw_plots(own, papers)],
         {name: getattr(comparison, name).to_dicts() for name in ("runs", "days", "leaders")},
     )

@@ -120,7 +120,9 @@ def _list_references(scenario: Scenario) -> dict[str, Variant]:
     return references
 
 
-def _check_variants(scenario: Scenario, variants: Mapping[str, Variant], taken: Variant) -> None:
+def _check_variants(
+    scenario: Scenario, variants: Mapping[Any, Any], taken: Mapping[str, Variant]
+) -> None:
     problems = []
     for name, variant in variants.items():
         where = f"variants[{show_value(name)}]"

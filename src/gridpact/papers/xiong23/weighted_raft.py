@@ -98,7 +98,7 @@ def _draw_plots(runs: Sequence[CommitTimes]) -> list[Plot]:
             "round-time",
             "Time of one consensus round",
             "Plain Raft always waits for the same replies. Weighted Raft gets faster, because the "
-            "members that reply first gain weight. Three seeds with different links stand for the "
+            "members that reply first gain weight. Seeds with different links stand for the "
             f"paper's three leaders, and each point is the mean of {MEAN_DAYS} days.",
             ("day", "commit time (ms)"),
             each_round,
