@@ -141,6 +141,15 @@ def capture_sweep(page: Page, parent: Path) -> None:
     chart.screenshot(path=PICTURES / "sweep-gains.png")
 
 
+def capture_loop(page: Page, parent: Path) -> None:
+    """Run the demo, and take the picture of the loop that opens its report."""
+    command = [*GRIDPACT, "run", "five-papers", "--out", str(parent / "five-papers")]
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    resize(page, DESKTOP)
+    page.goto((parent / "five-papers" / "report.html").as_uri())
+    page.locator("ol.loop").screenshot(path=PICTURES / "loop.png")
+
+
 def capture_paper(page: Page, folder: Path) -> None:
     """Take the plot that opens a paper's page, from the folder that has the paper's name."""
     resize(page, DESKTOP)
@@ -204,6 +213,7 @@ def main() -> None:
         with serve(*DEMO) as (address, _):
             capture_pages(context.new_page(), address)
         capture_sweep(context.new_page(), Path(temporary))
+        capture_loop(context.new_page(), Path(temporary))
         capture_papers(context.new_page(), Path(temporary))
         os.environ[PASSPHRASE] = SECRET
         capture_restore(context.new_page(), Path(temporary))

@@ -1,6 +1,7 @@
 """Key figures of a run's simulated consensus, for all forms of the report."""
 
 from dataclasses import asdict, dataclass
+from itertools import pairwise
 from statistics import median_low
 from typing import TYPE_CHECKING
 
@@ -75,13 +76,16 @@ def list_banned(run: ConsensusRun) -> set[str]:
 
 
 def list_defaults(result: RunResult) -> dict[str, list[int]]:
-    """Return the days on which the scenario makes each member default; the first day is 0."""
+    """Return the days on which each of the scenario's defaulters broke a contract, from day 0."""
     days: dict[str, list[int]] = {}
     if Feature.DEFAULTS in MARKETS[result.scenario.mechanism].lacks:
         return days
-    for number in range(result.scenario.days):
+    for number, (before, after) in enumerate(pairwise([None, *result.scores])):
         for name in sorted(result.scenario.list_offenders(Offence.DEFAULT, number)):
-            days.setdefault(name, []).append(number)
+            # A buyer that gets no more than it needs keeps its contracts, and so its credit.
+            credit_micro = after.credit_micro.get(name, 0) if after else 0
+            if not credit_micro or (before and credit_micro < before.credit_micro.get(name, 0)):
+                days.setdefault(name, []).append(number)
     return days
 
 
