@@ -9,6 +9,7 @@ from pathlib import Path
 import polars as pl
 import pytest
 from tests.support.searches import search, sized
+from tests.support.street import offend, street
 from tests.unit.apps.cli.small_run import call
 
 import gridpact
@@ -30,27 +31,6 @@ pytestmark = pytest.mark.filterwarnings("ignore::gridpact.core.errors.SettingWar
 PAPERS = Path(__file__).resolve().parents[2] / "examples/papers"
 XIONG23, WANG24 = PAPERS / "xiong23.toml", PAPERS / "wang24.toml"
 SDBFT = {"engine": "sdbft", "profile": "paper"}
-
-
-def street(homes=6, days=1, **tables):
-    """Return a scenario with one slot a day, in which half of the homes have a PV plant."""
-    return {
-        "version": 2,
-        "name": "street",
-        "currency": "EUR",
-        "time_zone": "+01:00",
-        "first_day": date(2016, 6, 6),
-        "days": days,
-        "slot_length_s": 86_400,
-        "tariff": {"retail": 0.32, "feed_in": 0.08, "network_fee": 0.04},
-        "profiles": {"source": "simbench"},
-        "network": {"reference": "none"},
-        "population": {"homes": homes, "pv_percent": 50, "load_percent": 250},
-    } | tables
-
-
-def offend(does, *numbers, **days):
-    return {"members": [f"home-{number}" for number in numbers], "does": does} | days
 
 
 def list_seats(run):

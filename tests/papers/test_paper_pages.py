@@ -122,9 +122,10 @@ def test_every_command_and_module_of_a_page_exists(key):
 
 
 @pytest.mark.parametrize("key", KEYS)
-def test_the_readme_has_one_example_of_each_page(key):
-    readme = (ROOT / "README.md").read_text("utf-8")
-    assert sum(f"`{read_example(key, heading)}`" in readme for heading in ("Try it", MARKET)) == 1
+def test_the_readme_has_the_command_that_opens_each_page(key):
+    command = read_page(key).split("\n\n")[1].strip("`\n ")
+    assert find_wrong_words(command) == []
+    assert f"`{command}`" in (ROOT / "README.md").read_text("utf-8")
 
 
 @pytest.mark.parametrize(
