@@ -4,7 +4,9 @@ import json
 import shutil
 from dataclasses import replace
 from datetime import date
+from hashlib import sha256
 from pathlib import Path
+from random import Random
 
 import polars as pl
 import pytest
@@ -285,6 +287,39 @@ def test_few_and_many_voters_commit_beside_their_baseline(engine, count):
         baseline = Baseline(name, Profile.PAPER, links, 1, days=1)
         baseline.begin_day(names)
         assert baseline.repeat(bytes(100), commit.leader).commit_us > 0
+
+
+@search
+@pytest.mark.parametrize(
+    ("engine", "profile"),
+    [(name, Profile.PAPER) for name in PUBLISHED_ENGINES]
+    + [(name, Profile.HARDENED) for name in REPLICA_ENGINES],
+)
+def test_a_faulty_minority_is_replaced_and_no_honest_leader_is(engine, profile):
+    for seed in range(sized(2, 12)):
+        rng = Random(seed)
+        names = [f"home-{number}" for number in range(rng.randint(4, 10))]
+        links = busy_hosts.draw_link_delays(names, seed, ONE_WAY_US)
+        voters = Voters(commits.get_kind(engine, profile), links, seed)
+        for _ in range(3):
+            faulty = rng.sample(names, rng.randint(0, (len(names) - 1) // 3))
+            offline = faulty if voters.is_raft else faulty[: rng.randint(0, len(faulty))]
+            byzantine = set(faulty) - set(offline)
+            voters.seat(dict.fromkeys(names, 1), offline, byzantine, restart=rng.random() < 0.5)
+            for _ in range(12):
+                commit = voters.commit(rng.randbytes(100))
+                assert not commit.is_wrong
+                assert commit.leader not in faulty
+                assert set(commit.replaced) <= set(faulty)
+
+
+def test_a_block_commits_whatever_its_hash_begins_with():
+    names = [f"home-{number}" for number in range(4)]
+    voters = Voters(commits.get_kind("pbft", Profile.HARDENED), {}, 1)
+    voters.seat(dict.fromkeys(names, 1))
+    blocks = {sha256(block).digest()[0]: block for block in (b"%50d" % n for n in range(3000))}
+    assert len(blocks) == 256
+    assert all(voters.commit(block).commit_us for block in blocks.values())
 
 
 def test_the_engines_with_a_paper_profile_are_those_that_the_simulator_has():

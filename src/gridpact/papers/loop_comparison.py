@@ -8,6 +8,7 @@ import numpy as np
 import plotly.graph_objects as go
 import polars as pl
 
+from gridpact.core.text.amounts import counted
 from gridpact.core.units import MS_PER_S
 from gridpact.papers.loop_runs import LoopRun
 from gridpact.papers.notebook_plots import convert_plot
@@ -18,13 +19,13 @@ from gridpact.simulation.reports.page.plots import escape_label
 Runs = Mapping[str, Sequence[LoopRun]]
 """The runs of each variant, one for each seed."""
 _MEANS = {
-    "commit_ms": "commit time (ms)",
+    "commit_ms": "commit (ms)",
     "saving_percent": "saving (%)",
     "messages": "messages",
-    "leaders": "different leaders",
-    "replaced_leaders": "replaced leaders",
+    "leaders": "leaders",
+    "replaced_leaders": "replaced",
     "late_orders": "late orders",
-    "misbehaving_percent": "votes of offenders (%)",
+    "misbehaving_percent": "offenders' votes (%)",
 }
 """The columns that the summary averages over the seeds, with their headings on the page."""
 
@@ -145,22 +146,26 @@ def _draw_plots(own: Runs, papers: Runs) -> list[Plot]:
 
 def build_page(comparison: ConsensusComparison, own: Runs, papers: Runs, scenario: str) -> Study:
     """Return the page of these runs' comparison, on the scenario with this name."""
-    seeds = ", ".join(map(str, comparison.runs["seed"].unique(maintain_order=True)))
+    seeds = counted(comparison.runs["seed"].n_unique(), "seed")
+    setups = comparison.runs.unique("variant", maintain_order=True)
+    setup_rows = setups.select("variant", "engine", "profile", "score").rows()
     means = comparison.summary.fill_null(np.nan)  # `short` shows these as n/a.
     rows = [(name, *map(short, values)) for name, *values in means.rows()]
     saving = (
         "The saving compares a protocol with its paper's baseline on the same rounds: weighted "
         "Raft with plain Raft under the same leader, SDBFT with PBFT, and DPoS by score with "
         "classic DPoS. Judge a score for Raft by this column, because the row raft elects other "
-        "leaders, whose links may be faster or slower."
+        "leaders, whose links may be faster or slower. The saving leaves out rounds in which a "
+        "leader failed, whereas the commit time includes them."
     )
     table = Table("Results", ("variant", *_MEANS.values()), rows, saving)
+    setup = Table("The variants", ("variant", "engine", "profile", "score"), setup_rows)
     return Study(
         "consensus-comparison",
         f"Scores and protocols in {scenario}",
         "Each variant ran the scenario with the same members and the same simulated "
-        f"network. All values are means over the seeds ({seeds}), and commit time and messages "
+        f"network. All values are means over {seeds}, and commit time and messages "
         "are per round. Solid lines are your variants, and dashed ones are for comparison.",
-        [table, *_draw_plots(own, papers)],
+        [table, *_draw_plots(own, papers), setup],
         {name: getattr(comparison, name).to_dicts() for name in ("runs", "days", "leaders")},
     )

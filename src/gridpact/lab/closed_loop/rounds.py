@@ -40,16 +40,19 @@ class Round:
         self, world: World, block: bytes, byzantine: Collection[str], *, has_faults: bool
     ) -> None:
         self._world, self._byzantine, self._has_faults = world, byzantine, has_faults
-        self._payload = sha256(block).digest()
+        # A bare hash could begin like one of the protocol's own entries, which a leader refuses.
+        self._payload = b"block:" + sha256(block).digest()
         self._omitted_bytes = len(block) - len(self._payload)
         self._pending = {host.name for host in world.up()}
         self._leaders: dict[str, None] = {}
         """The leaders that any replica has followed, in order of appearance."""
         self._terms: dict[str, int] = {}
         """The term in which each leader last got the block."""
+        self._busy: set[str] = set()
+        """The leaders that refused their last offer, such as during a block of the protocol's."""
         self._proposers: dict[bytes, str] = {}
         """The last leader that proposed the true payload, and each wrong one."""
-        self._began_us = self._offer_at_us = world.now_us
+        self._created_us = self._began_us = self._offer_at_us = world.now_us
         self._decision: Decide | None = None
         self._commit_us = self._everywhere_us = self._messages = self._sent_bytes = 0
 
@@ -78,7 +81,7 @@ class Round:
         return self._build_commit()
 
     def _check_progress(self) -> None:
-        elapsed_us = self._world.now_us - self._began_us
+        elapsed_us = self._world.now_us - self._created_us
         if self._has_faults and (elapsed_us > GIVE_UP_US or self._world.steps > STEPS_MAX):
             raise NoQuorumError
         if not self._has_faults and elapsed_us > PATIENCE_US:
@@ -89,9 +92,10 @@ class Round:
             raise InvariantError("a round ended without a commit")
         leader, is_wrong = self._proposers[decision.payload], decision.payload != self._payload
         if is_wrong:
-            # The next leader may have got the true block already, which must not delay the next.
+            # The next leader may have the true block already, which must not reach the next round.
             self._world.run(self._world.now_us + OVERDUE_US)
         leaders = list(self._leaders)
+        failed = [name for name in leaders[: leaders.index(leader)] if name not in self._busy]
         return Commit(
             leader,
             self._messages,
@@ -99,7 +103,7 @@ class Round:
             self._commit_us,
             self._everywhere_us,
             decision.acknowledged,
-            replaced=tuple(leaders[: leaders.index(leader)]) if self._has_faults else (),
+            replaced=tuple(failed) if self._has_faults else (),
             is_wrong=is_wrong,
         )
 
@@ -122,6 +126,7 @@ class Round:
                 self._offer_at_us = world.now_us
             self._terms[leader] = host.replica.term
             self._proposers[payload] = leader
+            self._busy.discard(leader)
             world.step(host, Propose(1, payload))
             return
 
@@ -147,6 +152,7 @@ class Round:
     def on_refuse(self, host: Host, _effect: Refused) -> None:
         """Offer the block again, because a new leader may not be ready yet."""
         self._terms.pop(host.name, None)
+        self._busy.add(host.name)
         self._offer_at_us = self._world.now_us
 
     def on_read_ready(self, host: Host, effect: ReadReady) -> None:

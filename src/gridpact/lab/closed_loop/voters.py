@@ -6,7 +6,7 @@ from hashlib import sha256
 
 from gridpact.consensus.quorum import majority
 from gridpact.consensus.state_machine import Finality, Reconfigure, TransferLeadership
-from gridpact.core.errors import InputError, Problem, invariant
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.consensus_rounds import Commit
 from gridpact.lab.closed_loop.rounds import WRONG, NoQuorumError, Round
 from gridpact.lab.simulator.commit_invariants import DecisionChecker
@@ -104,7 +104,6 @@ class Voters:
             acknowledged=tuple(members[alias] for alias in commit.acknowledged),
             replaced=tuple(members[alias] for alias in commit.replaced),
         )
-        invariant(has_faults or not commit.replaced, f"{self._kind.name} skipped an honest leader")
         self._last_turns |= dict.fromkeys((*commit.replaced, commit.leader), self._rounds)
         return commit
 

@@ -140,11 +140,11 @@ def describe_late_orders(result: RunResult, run: ConsensusRun) -> str:
     rounds = [row for row in run.rounds if row.late_orders]
     if not rounds:
         return ""
-    cause = f"that took over {result.scenario.consensus.order_lead_s}{NO_BREAK}s"
+    cause = f"their round took over {result.scenario.consensus.order_lead_s}{NO_BREAK}s"
     if any(row.commit.is_wrong for row in rounds):
-        cause = "with a wrong or slow block"
+        cause = "their block was wrong or slow"
     orders = counted(sum(row.late_orders for row in rounds), "order")
-    return f"{orders} missed the gate in {counted(len(rounds), 'round')} {cause}"
+    return f"{orders} missed the gate, because {cause}"
 
 
 def collect_consensus_facts(result: RunResult, run: ConsensusRun) -> dict[str, str]:

@@ -65,7 +65,7 @@ def list_steps(result: RunResult, run: ConsensusRun) -> list[Step]:
     """Return the steps of the loop, from the homes' plans to the commit of their orders."""
     totals, market = totals_of(result), result.scenario.mechanism
     share = percent_text(totals.delivered_wh, totals.load_wh)
-    traded = energy_text(totals.delivered_wh), f"traded ({market}), {share} of consumption"
+    traded = energy_text(totals.delivered_wh), f"traded or shared, {share} of consumption"
     market_key = MARKETS[market].source[1:].partition("]")[0] if market in PAPER_MARKETS else ""
     own, *others = compare_protocols(run)
     against = "".join(f"; {name_protocol(row.protocol)}: {cost_text(row)}" for row in others)

@@ -304,7 +304,8 @@ def describe_spot_check(check: SpotCheck) -> str:
     caught = sum(row.is_blacklisted for row in check.providers)
     return (
         f"One slot was traced again under masks, with {'the same' if is_same else 'another'} "
-        f"result, and the check blacklisted {caught} of {counted(len(check.providers), 'provider')}"
+        f"result. {caught} of {counted(len(check.providers), 'provider')} gave a wrong answer and "
+        f"{'was' if caught == 1 else 'were'} blacklisted"
     )
 
 

@@ -55,7 +55,7 @@ BASELINES = {
     "dpos": "The baseline is our classic DPoS, which commits once every delegate has added two "
     "more blocks. Our reading of the paper omits the hashes that all delegates exchange, so it "
     "sends too few messages. The paper compares only the share of malicious delegates.",
-    "pbft": "The baseline is our PBFT, which needs no bound on the delay of messages to be safe. "
+    "pbft": "The baseline is our PBFT, which unlike SDBFT stays safe if messages arrive late. "
     "Neither count includes the messages with which members send their bids.",
 }
 
@@ -68,7 +68,9 @@ def describe_simulation(run: ConsensusRun) -> str:
         "the block."
     )
     return (
-        f"{words} That ledger has no bans, so an audit cannot check one." if run.elects else words
+        f"{words} An audit of that ledger checks the scores, but not the seats or bans."
+        if run.elects
+        else words
     )
 
 
@@ -84,8 +86,8 @@ def describe_voters(result: RunResult, run: ConsensusRun) -> str:
     words = f"The votes of all {len(last.weights)} voters count equally."
     if run.elects:
         words = (
-            f"Each day, the {len(last.weights)} best scores among {len(last.standings)} members "
-            "won a seat as delegate. "
+            f"{len(last.weights)} of {len(last.standings)} members vote as delegates. After each "
+            "day, their seats go to the best scores among those who are not banned. "
         )
         ban = counted(result.scenario.consensus.ban_days, "day")
         banned = counted(len(list_banned(run)), "member")
@@ -117,12 +119,14 @@ def describe_commits(result: RunResult, run: ConsensusRun) -> str:
     own, *others = compare_protocols(run)
     against = "".join(f", and {name_protocol(row.protocol)} {cost_text(row)}" for row in others)
     first = (
-        f"The voters committed {counted(len(run.rounds), 'round')} of transactions. In the median, "
+        f"The voters committed {counted(len(run.rounds), 'round')}, each a batch of orders or "
+        "readings. In the median, "
         f"{name_protocol(run.protocol)} needed {cost_text(own)}{against}."
     )
     sentences = [first]
     if saving := describe_saving(run):
-        sentences.append(f"Over all compared rounds without a failure, it took {saving}.")
+        name = name_protocol(run.protocol)
+        sentences.append(f"Over all compared rounds without a failure, {name} took {saving}.")
     times_us: dict[str, dict[int, int]] = {}
     for failure in list_failures(result, run).values():
         times_us.setdefault(failure.cause, {}).update(
@@ -137,7 +141,7 @@ def describe_commits(result: RunResult, run: ConsensusRun) -> str:
     if wrong := sum(row.commit.is_wrong for row in run.rounds):
         sentences.append(f"Too few voters rejected {counted(wrong, 'wrong block')}.")
     if late := describe_late_orders(result, run):
-        sentences.append(f"In all, {late}.")
+        sentences.append(f"The market closes each slot at a deadline, the gate, and {late}.")
     return " ".join(sentences)
 
 

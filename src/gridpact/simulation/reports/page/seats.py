@@ -5,10 +5,11 @@ from datetime import timedelta
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.core.text.amounts import counted, fixed, percent_text, real_text
+from gridpact.core.text.amounts import counted, fixed, money_with_code, percent_text, real_text
 from gridpact.core.text.markup import Html, tag
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.simulation.reports.consensus import list_defaults, list_elections, list_failures
+from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.names import labels_of, member_name
 
 if TYPE_CHECKING:
@@ -74,6 +75,8 @@ def list_seat_losses(result: RunResult, run: ConsensusRun) -> list[SeatLoss]:
             scores = f"it had {_format_points(new)} points, and a seat took {needed}"
             if name in after.banned:
                 reason = "it was banned"
+            elif not before.scores_micro:
+                reason = f"the first seats had gone by name, and now {scores}"
             elif new < old and number - 1 in defaults.get(name, ()):
                 reason = f"its score fell from {_format_points(old)} after a default: {scores}"
             else:
@@ -124,6 +127,9 @@ def _describe_conduct(result: RunResult, run: ConsensusRun, name: str) -> list[s
             f"It defaulted on {counted(len(days), 'day')} from {name_day(result, days[0])}, in "
             f"which its {noun} went from {old} to {new} points."
         )
+        if (gain_nano := market_report(result).gains_nano().get(name, 0)) < 0:
+            loss = money_with_code(-gain_nano, result.scenario.currency)
+            sentences.append(f"It ended {loss} worse off than without a market.")
     if failure := list_failures(result, run).get(name):
         when = name_day(result, failure.days[0])
         when = when if len(failure.days) == 1 else f"{len(failure.days)} days, first on {when}"
@@ -146,22 +152,28 @@ def _describe_seat(
         if run.score == "xiong23":
             standing = _get_standing(run.next_election, name)
             points = Counter({part: getattr(standing, part) for part in COMPONENTS})
-            best = " and ".join(
-                f"{value:.0f} points for {part}" for part, value in points.most_common(2)
+            best = " and ".join(f"{value:.0f} for {part}" for part, value in points.most_common(2))
+            words += (
+                ", because its whole score stayed high enough. That is a weighted sum of its "
+                f"points, of which it had {best} at the end"
             )
-            words += f", because its whole score stayed high enough. At the end it had {best}"
         return [f"{words}."]
     # A ban says more about a member than the loss of an unearned seat after the first day.
     loss = next((row for row in losses if name in elections[row.election].banned), losses[-1])
-    words = f"It lost its seat on {name_day(result, loss.election)} because {loss.reason}"
+    words = f"It lost its seat {_name_election(result, loss.election)} because {loss.reason}"
     election = elections[loss.election]
     if name in election.banned:
         words += f" for {counted(result.scenario.consensus.ban_days, 'day')}"
         score_micro = election.scores_micro.get(name, 0)
         if score_micro > find_lowest_seated_micro(election):
             words += f", although its {_format_points(score_micro)} points were enough"
-    returns = [name_day(result, number) for number in seated if number > loss.election]
-    return [f"{words}.", *(f"It was elected again on {day}." for day in returns[:1])]
+    returns = [_name_election(result, number) for number in seated if number > loss.election]
+    return [f"{words}.", *(f"It was elected again {when}." for when in returns[:1])]
+
+
+def _name_election(result: RunResult, number: int) -> str:
+    is_last = number == result.scenario.days
+    return "in the election after the last day" if is_last else f"on {name_day(result, number)}"
 
 
 def _describe_weight(run: ConsensusRun, name: str) -> str:

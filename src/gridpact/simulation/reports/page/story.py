@@ -96,7 +96,7 @@ def render_loop(result: RunResult, run: ConsensusRun, market: MarketReport) -> H
     if result.spot_check:
         limits += " The masked trace is a spot check, on which no bill depends."
     *others, last = (text for name, text in PAPER_MARKETS.items() if name != scenario.mechanism)
-    markets = f" A run has one market, so {', '.join(others)} and {last} are one "
+    markets = f" A run has one market, so {', '.join(others)} and {last} need the option "
     gain = describe_gain(market.gains_nano(), market.member, market.currency)
     return joined(
         tag("h1", "Five papers, ", tag("b", "one loop")),
@@ -107,7 +107,7 @@ def render_loop(result: RunResult, run: ConsensusRun, market: MarketReport) -> H
             tag("b", "What is simulated. "),
             limits + markets,
             tag("code", "--market"),
-            " away.",
+            ".",
             class_="note",
         ),
     )
@@ -187,13 +187,21 @@ def _describe_carbon(result: RunResult) -> str:
         mass, intensity = mass_text(totals.load_ug), intensity_text(totals.load_ug, totals.load_wh)
         sentences = [f"The members' consumption caused {mass} of CO2, or {intensity}."]
     if result.allowances:
-        sentences.append("A member that stays below its allowances earns points for its score.")
+        sentences.append(
+            "Each member has allowances for a daily amount of carbon, and earns points for its "
+            "score if it stays below them."
+        )
     check, anchoring = result.spot_check, result.anchoring
     sentences.append(
         f"{describe_spot_check(check)}." if check else "No slot was traced under masks."
     )
-    anchored = counted(anchoring.blocks, "stored block") if anchoring else ""
-    sentences.append(f"A parent chain anchors {anchored}." if anchored else "No block is anchored.")
+    if anchoring:
+        sentences.append(
+            f"The ledger stores its rounds in {counted(anchoring.blocks, 'block')}, whose hashes "
+            "the parent chain keeps, so that a later change would show."
+        )
+    else:
+        sentences.append("No block is anchored.")
     return " ".join(sentences)
 
 
