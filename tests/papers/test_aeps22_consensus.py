@@ -264,7 +264,7 @@ def test_messages_follow_the_formulas(protocol: str, delegates: int) -> None:
     assert (
         block.formula
         == {
-            "SDBFT, paper": 3 * others,
+            "our reading of SDBFT": 3 * others,
             "PBFT": others + others**2 + delegates * others,
             "SDBFT, hardened": others * (1 + 3 * delegates + others),
         }[protocol]

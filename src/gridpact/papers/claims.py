@@ -55,7 +55,7 @@ MEANINGS: dict[str, str] = {
         "The claim is untested. Our copy of the paper lacks the data or the mechanism, or only "
         "our stand-in or our reading contradicts the claim."
     ),
-    Verdict.UNTRIED: "None of our experiments simulates it.",
+    Verdict.UNTRIED: "The claim was not run for this page.",
 }
 
 

@@ -15,7 +15,7 @@ class Line:
     """One curve. A value that is None or not finite leaves a gap."""
 
     name: str
-    """Legend label; an empty name is omitted from the legend."""
+    """Label in the legend and in the exported data."""
     xs: Sequence[float | None]
     ys: Sequence[float | str | None]
     colour: str
@@ -24,6 +24,7 @@ class Line:
     steps: bool = False
     """Whether to draw a step curve, in which each value holds until the next one."""
     marks: bool = False
+    in_legend: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +67,7 @@ def draw_lines(
             "type": "scatter",
             "mode": "lines+markers" if line.marks else "lines",
             "name": line.name,
-            "showlegend": bool(line.name),
+            "showlegend": line.in_legend,
             "x": _plain(line.xs),
             "y": _plain(line.ys),
             "line": {

@@ -13,7 +13,7 @@ from gridpact.papers.aeps22.byzantine.cases import (
     SILENT_FOLLOWER,
 )
 from gridpact.papers.aeps22.byzantine.clearing import ACCEPTED
-from gridpact.papers.aeps22.byzantine.messages import Block
+from gridpact.papers.aeps22.byzantine.messages import SDBFT, Block
 from gridpact.papers.aeps22.byzantine.rounds import PAPER
 from gridpact.papers.aeps22.microgrids.claims import PAPER_GAIN, PAPER_PENALTIES
 from gridpact.papers.aeps22.microgrids.penalties import CONSTANT, GROWING
@@ -37,12 +37,11 @@ from gridpact.papers.page import MINUS, percent
 
 FEW, MANY = 10, 100
 """Numbers of delegates at which message counts are compared."""
-SDBFT = "SDBFT, paper"
 STAND_IN = "loads, prices and devices are a stand-in"
 GAIN_SPREAD_MAX = 0.01
 """Largest difference, in USD, between gains that count as equal."""
 OWN_ROLES = "we built the stand-in day with the paper's buyers and sellers"
-OWN_ERRORS = "follows from our model of forecast errors; our copy lacks the paper's"
+OWN_ERRORS = "follows from our fitted forecast errors; our copy lacks the paper's"
 OWN_CHECK = "our copy lacks the paper's proof, and does not say how followers verify a result"
 
 
@@ -103,7 +102,7 @@ def _commits_correct_result(change: str, *cases: str) -> Answer:
         )
 
     return by_construction(
-        "we built the profile `paper` from these examples",
+        "we built our reading of SDBFT from these examples",
         compare_with_control(
             lambda studies: select(studies, "rounds"),
             lambda rounds: all(result["right"] for result in rounds),
@@ -136,7 +135,7 @@ def _exponent(studies: Studies, protocol: str) -> float:
 def _describe_exponents(studies: Studies) -> str:
     return (
         f"from {FEW} to {MANY} delegates, the exponent is "
-        f"{_exponent(studies, SDBFT):.2f} in the profile `paper` and "
+        f"{_exponent(studies, SDBFT):.2f} in our reading of SDBFT and "
         f"{_exponent(studies, 'PBFT'):.2f} in PBFT; in our hardened profile it is "
         f"{_exponent(studies, 'SDBFT, hardened'):.2f}"
     )
@@ -361,7 +360,7 @@ CLAIMS = (
         "the message count is linear in the number of delegates, and quadratic in PBFT",
         "O(K), O(K\N{SUPERSCRIPT TWO})",
         by_construction(
-            "followers in the profile `paper` exchange messages only with the leader",
+            "followers in our reading of SDBFT exchange messages only with the leader",
             from_numbers(
                 _describe_exponents,
                 lambda studies: (

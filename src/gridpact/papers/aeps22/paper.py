@@ -43,12 +43,12 @@ def list_headlines(studies: Studies) -> list[Claim]:
             "Gains of the four microgrids from the bargain",
             f"{PAPER_GAIN:,} USD each",
             " / ".join(f"{gain:,.0f}" for gain in green.gains) + " USD",
-            "Ours is one bargain for the whole day, with perfect forecasts. The paper clears "
-            "hourly, on a day that we lack.",
+            "Ours is one bargain with perfect forecasts, on a day of our own, so the similar "
+            "amount is no evidence. The paper clears hourly.",
         ),
         Claim(
             "Gains with hourly clearing and forecast errors",
-            "equal gains",
+            "equal before penalties",
             f"{means.min():,.0f} to {means.max():,.0f} USD (\N{PLUS-MINUS SIGN}"
             f"{gains.std(axis=0, ddof=1).max():,.0f} over {len(gains)} seeds)",
             "As we read the paper, each hour's bargain ignores what earlier trades did to the "
@@ -64,15 +64,16 @@ def list_headlines(studies: Studies) -> list[Claim]:
             "Sellers' penalties that hourly clearing saves",
             " and ".join(percent(saving) for _, saving in PAPER_PENALTIES.values()),
             " and ".join(percent(penalties.cut(number)) for number in sellers)
-            + f" over {len(savings)} seeds",
+            + f" over {len(savings)} seeds, fitted",
             f"Single seeds save {percent(min(savings))} to {percent(max(savings))} of the total. "
-            "This follows from our model of errors; we lack the paper's.",
+            "We lack the paper's forecast errors, and fitted the growth of ours.",
         ),
         Claim(
             "Correct clearing with one faulty delegate of three",
             "always",
             f"in {sum(correct)} of {len(correct)} cases",
-            "We built SDBFT from these cases, so they are no proof of it.",
+            "We built SDBFT from these cases. Under our reading of its check, a leader that sends "
+            "two different results gets both committed.",
         ),
     ]
 
@@ -123,11 +124,13 @@ PAPER = Paper(
     claims=CLAIMS,
     data={
         "loads, generation, devices, prices": (
-            "a stand-in day that ships with the package: microgrids/aeps22.json"
+            "a stand-in day that ships with the package, microgrids/aeps22.json. We built it with "
+            "the paper's buyers and sellers, but did not calibrate it to the paper's gain"
         ),
         "forecast errors": (
             "5 % for the next hour, plus an independent 0.9 % for each further hour; half as much "
-            "for loads"
+            "for loads. The 0.9 % counts as fitted, because it came closest to the paper's saving "
+            "among the rates that we tried"
         ),
         "messages": "10 ms each, in a simulated network",
     },
@@ -143,8 +146,8 @@ PAPER = Paper(
             "signed; the study also has followers that solve again and compare bytes"
         ),
         "Our copy names the five steps of SDBFT, but lacks their description and appendix A.": (
-            "the profile `paper` follows the examples of section 3.3; its check of a request for "
-            "a new leader is that a majority must make the same request"
+            "we follow the examples of section 3.3, and accept a request for a new leader if a "
+            "majority makes the same request"
         ),
     },
 )

@@ -194,8 +194,8 @@ CLAIMS = (
         "yes",
         unknown(
             "our copy lacks the calculation that is outsourced. Our masks cost more than our own "
-            "tracing, but on a large grid far less than inverting the paper's matrix",
-            "the benchmark `outsourcing`",
+            "tracing",
+            "a separate benchmark of outsourcing",
         ),
     ),
     PaperClaim(

@@ -22,9 +22,10 @@ PROVIDERS = ("honest", "zeros", "honest")
 SUBSTATIONS = 2
 TERMS = jobs.JobTerms(TraceMode.DOUBLE, NANO_PER_CURRENCY, 5 * NANO_PER_CURRENCY, timeout_s=300)
 CAPTION = (
-    "The path that the paper describes, in one job on real ledgers whose second provider returns "
-    "zeros. G1 captures most of its carbon, so bus 4, which it mainly supplies, gets cleaner "
-    "power than bus 3."
+    "Our simplified version of the paper's path, in one job whose second provider returns zeros. "
+    "The operator masks the data here. The picture omits the parent chain, the unmasking, and the "
+    "recalculation that section 4.3 asks of both providers before a third is hired. In our "
+    "stand-in grid, G1 captures most of its carbon, so bus 4 gets cleaner power than bus 3."
 )
 
 

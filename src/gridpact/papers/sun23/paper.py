@@ -119,9 +119,9 @@ PAPER = Paper(
     "carbon flow traceability system for distribution network based on blockchain and "
     "power flow calculation. Frontiers in Energy Research 11, 2023.",
     summary="Carbon follows the power flow from each generator to the loads, and substations "
-    "record the data for tracing it on child chains that are anchored in a parent chain. Two "
-    "cloud providers calculate from masked data, and comparing their answers exposes one that "
-    "cheats.",
+    "record the data for tracing it on child chains that are anchored in a parent chain (the "
+    "paper's slave and master chains). Two cloud providers calculate from masked data, and if "
+    "their answers differ, a third shows which one cheated.",
     experiments={
         "job": Experiment(run_job),
         "tracing": Experiment(run_with_seeds, seeds=20),

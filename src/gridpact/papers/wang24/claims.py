@@ -57,7 +57,7 @@ CLAIMS = (
         "4.1",
         "the market runs as a contract on a private Ethereum chain",
         "yes; neither gas nor time is given",
-        not_simulated("`gridpact lab study ethereum` simulates it in a separate environment"),
+        not_simulated("the command 'gridpact lab study ethereum' runs it separately"),
     ),
     PaperClaim(
         "3.2.2",
@@ -87,7 +87,7 @@ CLAIMS = (
         "yes",
         unknown(
             "the paper gives no routing algorithm, and leaves it to further research",
-            "cheapest paths with spare capacity, as in `gridpact market route`",
+            "cheapest paths with spare capacity, as in the command 'gridpact market route'",
         ),
     ),
     PaperClaim(

@@ -23,8 +23,8 @@ def list_headlines(studies: Studies) -> list[Claim]:
             name,
             percent(theirs),
             describe_gain(studies, side),
-            "It depends on the day's generation, which our copy does not give. Without the second "
-            f"stage, ours is {percent(results[side][stages.ONE_STAGE].mean())}.",
+            "The day's generation, which our copy lacks, explains part of the gap. Without the "
+            f"second stage, ours is {percent(results[side][stages.ONE_STAGE].mean())}.",
         )
         for name, side, theirs in (
             ("Sellers' gain over the grid", "sellers", SELLER_GAIN),
@@ -47,7 +47,7 @@ def list_headlines(studies: Studies) -> list[Claim]:
         ),
         Claim(
             "Their mean share if members really trade",
-            "at most 50 %",
+            "no such run",
             describe_spread(means, percent),
             f"In this run nobody turns, and {runs[0].population_percent:.0f} % of the members are "
             "always malicious. Scores and bans remove only some of them.",
@@ -73,9 +73,11 @@ def _draw_shares(studies: Studies) -> Plot:
         "Share of malicious delegates",
         "Honest nodes turn malicious with a probability of 10 % per round. Elections by score "
         "(coloured) keep the median below the paper's bound of half (dashed) in two of our three "
-        "readings of which nodes turn. All three detect every malicious delegate at once.",
+        "readings of which nodes turn. All three elect, and detect every malicious delegate, in "
+        "every round. Section 3.3.2 bans only the current proposer and elects when the queue is "
+        "empty, and under that rule our share exceeds half.",
         ("round", "share of the delegates (%)"),
-        [*lines, Line("", rounds, [50] * len(rounds), "e", dashed=True)],
+        [*lines, Line("bound", rounds, [50] * len(rounds), "e", dashed=True, in_legend=False)],
     )
 
 
@@ -88,8 +90,8 @@ def _draw_loop_shares(runs: list[elections.Seats]) -> Plot:
         "loop-shares",
         "Malicious delegates if the members really trade and vote",
         "In the scenario wang24, the same members propose wrong blocks on all days, and half of "
-        "them also break their contracts. Their share of the seats cannot grow as in the paper, "
-        "but it does not vanish either, for two reasons.\n\n"
+        "them also break their contracts. Their share of the seats does not keep growing, because "
+        "nobody turns, but it does not vanish either, for two reasons.\n\n"
         "First, the score rates deliveries and not blocks. Honest members have "
         f"{scores['honest']:.0f} points on average, and malicious ones that deliver have "
         f"{scores['deliver']:.0f}. Even defaulters keep {scores['default']:.0f}, because they "
@@ -102,8 +104,8 @@ def _draw_loop_shares(runs: list[elections.Seats]) -> Plot:
         ("day", "share of the delegates (%)"),
         [
             Line("mean over the seeds", days, by_seed.mean(axis=0).tolist(), "b"),
-            Line("lowest and highest", days, by_seed.min(axis=0).tolist(), "b", dashed=True),
-            Line("", days, by_seed.max(axis=0).tolist(), "b", dashed=True),
+            Line("lowest", days, by_seed.min(axis=0).tolist(), "b", dashed=True),
+            Line("highest", days, by_seed.max(axis=0).tolist(), "b", dashed=True),
             Line("share of all members", days, population, "grid"),
             Line("the paper's bound", days, [50] * len(days), "e", dashed=True),
         ],
@@ -163,7 +165,7 @@ PAPER = Paper(
             "mean price, and misses it by at most as much as with its first quote"
         ),
         "Delegates compare hashes of their results before they vote on a block.": (
-            "the profile `paper` counts the votes as the text does, but omits that comparison"
+            "we count the votes as the text does, but omit that comparison"
         ),
         "Our copy leaves open which nodes can turn and for how long, which decides the result.": (
             "we simulate three readings: all nodes until a ban of six elections ends, all nodes "

@@ -43,8 +43,8 @@ BAND_MAX = 10
 """Widest range, in points, of a credit score that counts as settled: twice the periodic decay."""
 DRIFT_MAX = 2
 """Largest drift, in points, of a total score that counts as settled."""
-SALES = range(2 * SALE_EVERY, ROUNDS, SALE_EVERY)
-"""Rounds with a sale of certificates, from the second sale on."""
+SALES = range(SALE_EVERY, ROUNDS + 1, SALE_EVERY)
+"""Rounds with a sale of certificates."""
 LINKS = "depends on the link delays, which we drew because our copy gives none"
 OUR_INPUTS = "untested, because our inputs and our reading of the formulas decide the result"
 

@@ -7,6 +7,7 @@ from gridpact.papers.outline import Exhibit, Experiment, Paper, describe_spread,
 from gridpact.papers.page import Claim, percent
 from gridpact.papers.xiong23 import weighted_raft
 from gridpact.papers.xiong23.claims import CLAIMS, get_runs
+from gridpact.papers.xiong23.consensus.claims import PAPER_WON
 from gridpact.papers.xiong23.consensus.elections import ELECTIONS
 from gridpact.papers.xiong23.consensus.study import run_elections_and_scores
 from gridpact.papers.xiong23.contracts import study as contracts
@@ -21,6 +22,7 @@ def list_headlines(studies: Studies) -> list[Claim]:
     """Return the main results."""
     runs = get_runs(studies)
     (control,) = get_runs(studies, "without_participation")
+    wins = numbers(studies, "elections", "winners_weighted")
     plain_wins = numbers(studies, "elections", "winners_plain").values()
     by_day = numbers(studies, "contracts", "credit")
     credit = {name: fmean(points[-50:]) for name, points in by_day.items()}
@@ -30,8 +32,8 @@ def list_headlines(studies: Studies) -> list[Claim]:
             "Commit time that weighted Raft saves",
             "about 9 %",
             describe_spread([run.measure_saving() for run in runs], percent),
-            "The saving depends on the link delays, which our copy does not give. We draw them "
-            "from 5 to 25 ms, and fit nothing.",
+            "It depends on the link delays, which our copy lacks and we draw from 5 to 25 ms. "
+            "This run has no green certificates or carbon allowances.",
         ),
         Claim(
             "The same without points for participation",
@@ -41,11 +43,12 @@ def list_headlines(studies: Studies) -> list[Claim]:
             "are nearest to the leader.",
         ),
         Claim(
-            "Winners of weighted elections",
-            "three heavy members",
-            f"the heaviest, in {numbers(studies, 'elections', 'won_by_heaviest')} of {ELECTIONS}",
-            "Equation (7) gives it the shortest timeout. In plain Raft, each of the 30 members "
-            f"wins {min(plain_wins)} to {max(plain_wins)} times.",
+            "Weighted elections won by participants 1, 2 and 5",
+            " / ".join(map(str, PAPER_WON.values())),
+            " / ".join(str(wins[name]) for name in PAPER_WON) + ", with fitted volumes",
+            f"The day's heaviest member wins {numbers(studies, 'elections', 'won_by_heaviest')} "
+            f"of {ELECTIONS} elections. In plain Raft, each of the 30 members wins "
+            f"{min(plain_wins)} to {max(plain_wins)} times.",
         ),
         Claim(
             "Mean credit on the last 50 of 200 days",
@@ -125,13 +128,13 @@ PAPER = Paper(
         ),
         "Section 2.1 updates the weights after every trade and every consensus, but does not say "
         "when each node switches.": (
-            "in the profile `paper`, when it applies the entry. Under this reading, two disjoint "
-            "majorities can commit different entries, so `hardened` uses joint consensus"
+            "when it applies the entry. Under this reading, two disjoint majorities can commit "
+            "different entries, so our hardened profile uses joint consensus"
         ),
         "The timeout of 100 + 5 n ms, (7), starts an election, but the paper does not say how long "
         "a candidate waits.": (
             "for the same time, as in Raft. Under this reading, no leader is elected if votes take "
-            "too long to return, so `hardened` waits at least ten round trips"
+            "too long to return, so our hardened profile waits at least ten round trips"
         ),
         "In our copy, the penalties, (32) and (33), have lost their brackets.": (
             "a lost credit point costs one yuan; the lost points may multiply the loss instead. "

@@ -20,6 +20,7 @@ SEEDS = 3
 """One for each of the paper's three scenarios."""
 MEAN_DAYS = 5
 """Days of one point in the plot of the rounds, whose six lines would otherwise hide each other."""
+OMITTED = "This run has no green certificates or carbon allowances."
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +100,7 @@ def _draw_plots(runs: Sequence[CommitTimes]) -> list[Plot]:
             "Time of one consensus round",
             "Plain Raft always waits for the same replies. Weighted Raft gets faster, because the "
             "members that reply first gain weight. Seeds with different links stand for the "
-            f"paper's three leaders, and each point is the mean of {MEAN_DAYS} days.",
+            f"paper's three leaders, and each point is the mean of {MEAN_DAYS} days. {OMITTED}",
             ("day", "commit time (ms)"),
             each_round,
         ),
@@ -107,7 +108,8 @@ def _draw_plots(runs: Sequence[CommitTimes]) -> list[Plot]:
             "total-time",
             "Total consensus time",
             "Weighted Raft (solid) begins like plain Raft (dashed), and the gap between them "
-            "widens. The sums cover the one or two rounds of each day that both have committed.",
+            "widens. The sums cover the one or two rounds of each day that both have committed. "
+            + OMITTED,
             ("day", "total commit time (s)"),
             totals,
         ),

@@ -32,7 +32,7 @@ def test_messages_of_a_block_at_100_delegates(protocol, profile, messages):
 @pytest.mark.parametrize(
     ("name", "protocol", "profile"),
     [
-        ("SDBFT, paper", "sdbft", "paper"),
+        ("our reading of SDBFT", "sdbft", "paper"),
         ("SDBFT, hardened", "sdbft", "hardened"),
         ("PBFT", "pbft", "hardened"),
     ],

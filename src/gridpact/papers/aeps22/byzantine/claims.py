@@ -11,17 +11,18 @@ from gridpact.papers.aeps22.byzantine.cases import (
     SOLVED_AGAIN,
     Choice,
 )
-from gridpact.papers.aeps22.byzantine.messages import Block
+from gridpact.papers.aeps22.byzantine.messages import SDBFT, Block
 from gridpact.papers.aeps22.byzantine.rounds import (
     HARDENED,
     LEADER,
     LIMIT_US,
     PAPER,
-    PROFILES,
     RIVAL,
     Round,
 )
 from gridpact.papers.page import SPACE, Claim
+
+LABELS = {PAPER: SDBFT, HARDENED: "our hardened profile"}
 
 
 def format_ms(took_ms: float) -> str:
@@ -60,7 +61,8 @@ def case_claims(
 
     def ours(case: str) -> str:
         return "; ".join(
-            f"{profile}: {describe_latency(by_case[case, profile])}" for profile in PROFILES
+            f"{label}: {describe_latency(by_case[case, profile])}"
+            for profile, label in LABELS.items()
         )
 
     moved = by_case[MOVED_MONEY, PAPER]
@@ -94,10 +96,10 @@ def case_claims(
         Claim(
             "no delegate can alter a result",
             "yes",
-            f"{LEADER} gets {after[LEADER]:.3f} instead of {before[LEADER]:.3f} USD/kWh in the "
-            f"first hour, and {RIVAL} gets {after[RIVAL]:.3f} instead of {before[RIVAL]:.3f}, if "
-            "followers accept any optimal plan; the verdict of followers that solve again is: "
-            + _list_verdicts(by_case[SOLVED_AGAIN, PAPER]),
+            f"{LEADER.upper()} gets {after[LEADER]:.3f} instead of {before[LEADER]:.3f} USD/kWh "
+            f"in the first hour, and {RIVAL.upper()} gets {after[RIVAL]:.3f} instead of "
+            f"{before[RIVAL]:.3f}, if followers accept any optimal plan; the verdict of followers "
+            "that solve again is: " + _list_verdicts(by_case[SOLVED_AGAIN, PAPER]),
             "accepting any optimal plan is our rule, so this is a limit of gridpact; our copy "
             "does not say how followers verify a result",
         ),
@@ -105,8 +107,9 @@ def case_claims(
             "Byzantine faults that three delegates tolerate",
             "1",
             "results that an equivocating leader gets committed at one height: "
-            + ", ".join(f"{profile} {results}" for profile, results in decided.items())
-            + f" if followers accept any optimal plan; {PAPER} {solved_again} if they solve again",
+            + " and ".join(f"{count} in {LABELS[profile]}" for profile, count in decided.items())
+            + f", if followers accept any optimal plan; {solved_again} in {SDBFT} if they solve "
+            "again",
             "both checks are our readings, and our copy lacks the paper's proof; a leader that "
             "shows the followers different bids is untested",
         ),
@@ -119,27 +122,27 @@ def cost_claims(blocks: Sequence[Block]) -> list[Claim]:
     sizes = sorted({block.delegates for block in blocks})
     few, many = sizes[1], sizes[-1]
 
-    def compare(size: int, measure: Callable[[Block], float]) -> str:
-        names = (f"SDBFT, {PAPER}", f"SDBFT, {HARDENED}", "PBFT")
-        paper, hardened, pbft = (measure(by_size[name, size]) for name in names)
-        return f"{size} delegates: paper {paper:,.0f}, hardened {hardened:,.0f}, PBFT {pbft:,.0f}"
+    def compare(size: int, measure: Callable[[Block], float], unit: str = "") -> str:
+        names = (SDBFT, f"SDBFT, {HARDENED}", "PBFT")
+        amounts = (f"{measure(by_size[name, size]):,.0f}{unit} ({name})" for name in names)
+        return f"{size} delegates: {', '.join(amounts)}"
 
     return [
         Claim(
             "messages per block in SDBFT and PBFT",
             "O(K) and O(K\N{SUPERSCRIPT TWO})",
             compare(many, lambda block: block.messages),
-            "none: the profile paper sends 3 (n - 1), because we built it so; our hardened "
+            "none: our reading of SDBFT sends 3 (n - 1), because we built it so; our hardened "
             "profile sends 4 n (n - 1), twice as many as PBFT",
         ),
         Claim(
             "fewer messages make clearing faster",
             "yes; our copy gives no times",
             "; ".join(
-                f"{compare(size, lambda block: block.took_ms)}{SPACE}ms" for size in (few, many)
+                compare(size, lambda block: block.took_ms, f"{SPACE}ms") for size in (few, many)
             ),
-            "the profile paper and PBFT both wait for three sequential messages, and our links "
-            "have unlimited bandwidth; our hardened profile is slower than both, because it "
-            "waits for conflicting results",
+            "our reading of SDBFT and PBFT both wait for three sequential messages, and our links "
+            "have unlimited bandwidth; our hardened profile is slower than both, because it waits "
+            "for conflicting results",
         ),
     ]

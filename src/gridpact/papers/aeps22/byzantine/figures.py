@@ -44,7 +44,7 @@ def block_plots(blocks: Sequence[Block]) -> list[Plot]:
         draw_lines(
             "messages",
             "Messages per block",
-            "In the profile paper, delegates exchange messages only with the leader, so the "
+            "In our reading of SDBFT, delegates exchange messages only with the leader, so the "
             "message count grows linearly. In the other two protocols, every delegate sends its "
             "votes to all others.",
             ("delegates", "messages per block"),
@@ -67,8 +67,8 @@ def round_plot(result: Round, name: str, title: str, story: str) -> Plot:
     """Draw every message of a round in the profile `paper`. Source: [AEPS22], figure 5."""
     sent: dict[type, list[tuple[float | None, str | None]]] = {kind: [] for kind in MESSAGE_STYLES}
     for message in result.sent:
-        departure = (message.at_ms, message.sender)
-        arrival = (message.at_ms + ONE_WAY_MS, message.receiver)
+        departure = (message.at_ms, message.sender.upper())
+        arrival = (message.at_ms + ONE_WAY_MS, message.receiver.upper())
         sent[type(_read_message(_read_frame(message.data).body))] += [
             departure,
             arrival,

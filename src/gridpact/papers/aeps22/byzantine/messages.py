@@ -24,9 +24,11 @@ from gridpact.lab.simulator.timed.replicas import (
 SIZES = (3, 4, 7, 10, 16, 25, 40, 64, 100)
 
 
+SDBFT = "our reading of SDBFT"
+"""Label of the profile `paper`, whose results are ours and not the paper's."""
 PROTOCOLS: dict[str, tuple[Kind, Callable[[int], int]]] = {
     # proposal, approval, publication. Source: [AEPS22], 2.2, O(K)
-    "SDBFT, paper": (PaperDelegates(), lambda delegates: 3 * (delegates - 1)),
+    SDBFT: (PaperDelegates(), lambda delegates: 3 * (delegates - 1)),
     # pre-prepare, prepare, commit. Source: [CASTRO99], figure 1, without request and replies
     "PBFT": (PBFT, lambda delegates: 2 * delegates * (delegates - 1)),
     # the block, the votes, the relayed vote of the leader, and the commits, each of which carries

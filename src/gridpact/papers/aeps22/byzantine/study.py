@@ -104,16 +104,16 @@ def run_rounds(progress: Progress = lambda *_: None) -> Study:
                 by_case[SILENT_FOLLOWER],
                 "follower",
                 "A follower that signs nothing is outvoted",
-                f"{RIVAL} does not answer, but the signatures of the other two delegates commit "
-                "the result.",
+                f"{RIVAL.upper()} does not answer, but the signatures of the other two delegates "
+                "commit the result.",
             ),
             round_plot(
                 by_case[MOVED_MONEY],
                 "round",
                 "A leader that alters prices is replaced",
-                f"{LEADER} proposes a result that pays its rival less. Both other delegates "
-                "request a new leader, which solves the clearing again. The paper's leader "
-                "alters the block only after the check.",
+                f"{LEADER.upper()} proposes a result that pays its rival less. Both other "
+                "delegates request a new leader, which solves the clearing again. The paper's "
+                "leader alters the block only after the check.",
             ),
             alteration_table(altered),
             choice_table(choice),

@@ -115,8 +115,10 @@ def _draw_hourly_gains(window: MicrogridWindow, day: Day) -> Plot:
         "hourly-gains",
         "Fall in each microgrid's cost, hour by hour",
         "The four bars of an hour are equal, because each clearing shares that hour's saving "
-        "equally. The saving can be negative when storage moves it to other hours. Forecasts are "
-        "perfect.",
+        "equally. It is measured against not trading from the storage levels that earlier trades "
+        "have left, so the bars do not add up to the gains of table 2, whose baseline is a whole "
+        "day without trade. A saving can be negative when storage moves it to other hours. "
+        "Forecasts are perfect.",
         (HOURS, "USD saved in the hour"),
         [str(hour) for hour in range(len(gains))],
         [
@@ -176,6 +178,7 @@ def _tabulate_costs(window: MicrogridWindow, day: Day, green: Bargain, plain: Ba
             green.after[number],
             hourly,
             fee_per_wh * traded_wh,
+            plain.alone[number],
             plain.after[number],
         )
         rows.append((name, *map(_format, amounts)))
@@ -187,12 +190,15 @@ def _tabulate_costs(window: MicrogridWindow, day: Day, green: Bargain, plain: Ba
             "one bargain",
             "hourly clearing",
             "network fee, hourly",
+            "without trade (N)",
             "one bargain (N)",
         ),
         rows,
-        "Forecasts are perfect, and a negative cost is an income. One bargain lowers every cost by "
-        "the same amount. The last column ignores the green attribute; for that case, the paper "
-        f"gives 2,618, {MINUS}2,664, {MINUS}2,087 and 3,173 USD.",
+        "Forecasts are perfect, and a negative cost is an income. The columns marked (N) ignore "
+        "the green attribute, and so omit the loss for missing green energy. Compare gains "
+        f"instead of costs: one bargain saves each microgrid {green.gains[0]:,.0f} USD with the "
+        f"attribute, and {plain.gains[0]:,.0f} without. For the last column, the paper gives "
+        f"2,618, {MINUS}2,664, {MINUS}2,087 and 3,173 USD.",
     )
 
 
@@ -209,7 +215,8 @@ def _tabulate_penalties(window: MicrogridWindow, compared: Comparison) -> Table:
         ("seller", "one bargain, USD", "hourly clearing, USD", "saved", "saved in the paper"),
         rows,
         "Hourly clearing uses fresher forecasts, so the sellers fall short less. These are means "
-        "over the seeds, and the saving follows from how fast our errors grow with the lead time.",
+        "over the seeds. The saving follows from the growth of our errors with the lead time, "
+        "which is fitted.",
     )
 
 

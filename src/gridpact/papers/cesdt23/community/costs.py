@@ -44,8 +44,8 @@ def draw_costs(trading: ByShare, alone: ByShare) -> list[Plot]:
         draw_lines(
             "consumers",
             "Cost of homes without PV",
-            "Consumers pay less as more neighbours generate. The paper's three points are those "
-            "that its text gives.",
+            "Consumers pay less as more neighbours generate. The paper's points are those that "
+            "its text gives, and we place its 'over 30 %' at 30 %.",
             axes,
             list_lines(CONSUMERS, "a"),
         ),

@@ -45,12 +45,15 @@ def draw_inputs() -> list[Plot]:
         ),
         draw_lines(
             "loads",
-            f"Consumption of the {len(loads)} types of home",
-            "Each curve is the mean November day of a measured home in New South Wales. An "
-            "average home uses about a quarter of what a plant generates.",
+            f"Consumption of our {len(loads)} types of home",
+            "The paper has 15 types. Each of ours is the mean November day of a measured home in "
+            "New South Wales. An average home uses about a quarter of what a plant generates.",
             AXES,
             [
-                *(Line("", range(HOURS), kwh, "grid") for kwh in loads.values()),
+                *(
+                    Line(f"home {name}", range(HOURS), kwh, "grid", in_legend=False)
+                    for name, kwh in loads.items()
+                ),
                 Line("mean", range(HOURS), mean_kwh, "b", marks=True),
             ],
         ),
@@ -93,15 +96,18 @@ def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
         _by_hour(
             "need",
             "Import per household from neighbours and the grid",
-            "PV plants supply their owners first, so the import falls in the daytime.",
+            "Plants and batteries supply their owners first, so from 6:00 on, the import is lower "
+            "the more homes generate.",
             "need_wh",
             shares,
         ),
         _by_hour(
             "grid",
             "Grid import per household",
-            "The more homes generate, the longer neighbours replace the grid. The night changes "
-            "little, because the batteries start the day empty.",
+            "If half of the homes or more generate, neighbours replace the grid for the same "
+            "hours, from the morning until late in the evening. With fewer plants, some import "
+            "remains in these hours. Nothing changes before 6:00, because the batteries start the "
+            "day empty.",
             "grid_wh",
             shares,
         ),

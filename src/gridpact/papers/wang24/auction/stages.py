@@ -94,9 +94,10 @@ def _draw_plots(gains: dict[str, FloatArray], by_share: FloatArray) -> list[Plot
         draw_lines(
             "generation",
             "Gains by the amount of generation",
-            "Sellers gain most when their energy is scarce, and buyers when it is plentiful. The "
-            "paper's 16.7 and 7.6 % thus depend on its day, which our copy does not name. These "
-            "are the gains with new quotes, for the first seed.",
+            "Sellers gain most when their energy is scarce, and buyers when it is plentiful. Our "
+            "copy does not name the paper's day, but that explains only part of the gap, because "
+            "no amount of generation gives both its 16.7 and its 7.6 % here. These are the gains "
+            "with new quotes, for the first seed.",
             ("generation as a multiple of the load", "gain over the grid (%)"),
             lines,
         ),

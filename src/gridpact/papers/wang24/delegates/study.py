@@ -147,7 +147,8 @@ class DelegateResults:
             )
             if variant in {SOON, LITERAL}:
                 edges = np.percentile(100 * self.shares[variant], BAND, axis=0)
-                lines += [Line("", rounds, edge.tolist(), colour, dashed=True) for edge in edges]
+                for edge in edges.tolist():
+                    lines.append(Line(variant, rounds, edge, colour, dashed=True, in_legend=False))
         lines.append(Line("not exceeded in the paper", rounds, [50] * ROUNDS, "grid", dashed=True))
         return [
             draw_lines(
@@ -162,8 +163,8 @@ class DelegateResults:
                 "controls",
                 "Elections by score and by lot",
                 "Medians. With bans, after which nodes are honest again, a lottery also stays "
-                "below half. Without bans, only the score holds malicious nodes back, because we "
-                "assume that they default on their contracts.",
+                "below half. Without bans, the score only delays a malicious majority, and even "
+                "that rests on our assumption that malicious nodes default on their contracts.",
                 ("round", "share of all delegates (%)"),
                 [
                     Line(label, rounds, (100 * self.median(variant)).tolist(), colour)

@@ -60,7 +60,8 @@ def credit_plots(
             "credit",
             "Credit of a complying and a defaulting participant",
             "Credit converges to a saw-tooth: every 30 rounds decay removes 5 %, and the next 30 "
-            "rounds restore it. Defaults bring it below 1 in 13 rounds.",
+            "rounds restore it. The curves start after the first round, whose default has already "
+            f"cut 100 points to {defaulting[0]:.0f}.",
             (ROUND, "credit (points)"),
             [
                 Line("always complies, from 0", rounds, complying, "a"),
@@ -70,10 +71,10 @@ def credit_plots(
         draw_lines(
             "certificates",
             "Share of green certificates",
-            "The holder of the only certificate on a day has 100 points, which is not shown. "
             "Participants 1 and 3 generate and sell every 20 rounds, and 16 and 25 buy. A sale "
             "lowers the seller's share and raises the buyer's, which is then diluted as more "
-            "certificates are issued to others.",
+            "certificates are issued to others. We omit the first round of participant 1, in "
+            "which it holds the only certificate so far and thus has all 100 points.",
             (ROUND, "part (points)"),
             [
                 Line(
@@ -89,7 +90,7 @@ def credit_plots(
             "scores",
             "Total score without consensus participation",
             "Each score levels off and then stays within a band. Participant 17 defaults every "
-            "day.",
+            "day. The volume and the carbon position of participant 1 are fitted.",
             (ROUND, "score (points)"),
             [Line(_participant(name), rounds, scores[name], colour) for name, colour in SHOWN],
         ),

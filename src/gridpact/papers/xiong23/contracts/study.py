@@ -244,8 +244,8 @@ def _credit_plot(season: Season) -> Plot:
     return draw_lines(
         "credit",
         "Credit over 200 days",
-        "Credit grows faster with a larger volume. Every second day, participant 17 consumes "
-        "only 70 % of its purchases.",
+        "Credit grows faster with a larger volume, and that of participant 1 is fitted. Every "
+        "second day, participant 17 consumes only 70\N{NO-BREAK SPACE}% of its purchases.",
         ("day", "credit (points)"),
         [
             Line(f"participant {int(name[1:])}", days, [day[name] for day in season.credit], colour)
