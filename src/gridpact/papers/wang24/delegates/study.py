@@ -147,8 +147,10 @@ class DelegateResults:
             )
             if variant in {SOON, LITERAL}:
                 edges = np.percentile(100 * self.shares[variant], BAND, axis=0)
-                for edge in edges.tolist():
-                    lines.append(Line(variant, rounds, edge, colour, dashed=True, in_legend=False))
+                lines += [
+                    Line(variant, rounds, edge, colour, dashed=True, in_legend=False)
+                    for edge in edges.tolist()
+                ]
         lines.append(Line("not exceeded in the paper", rounds, [50] * ROUNDS, "grid", dashed=True))
         return [
             draw_lines(
