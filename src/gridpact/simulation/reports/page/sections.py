@@ -17,6 +17,7 @@ from gridpact.core.text.times import days_text, lengths_text
 from gridpact.core.version import __version__
 from gridpact.simulation.reports.baseline import SHARES_NOTHING
 from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands, sharing_command
+from gridpact.simulation.reports.consensus import list_defaults
 from gridpact.simulation.reports.market import MarketReport
 from gridpact.simulation.reports.names import labels_of
 from gridpact.simulation.reports.page.bill_table import bills_table
@@ -138,9 +139,11 @@ def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> S
         more, less = ("absorbed", "released") if totals.stored_wh > 0 else ("released", "absorbed")
         words += f" Batteries {more} {energy_text(abs(totals.stored_wh))} more than they {less}."
     if totals.spilled_wh:
+        cause = "line capacity or export limits"
+        if list_defaults(result):
+            cause = f"sellers that default, {cause}"
         words += (
-            f" {energy_text(totals.spilled_wh)} of generation were curtailed because of line "
-            "capacity or export limits."
+            f" {energy_text(totals.spilled_wh)} of generation were curtailed because of {cause}."
         )
     return build_plot_section("energy", "Energy", words, figure, result.scenario.name)
 
