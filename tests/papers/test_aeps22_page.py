@@ -58,7 +58,8 @@ def test_the_headline_on_faults_changes_without_quorum_timeouts_and_checks(studi
 @search
 def test_the_report_on_sdbft(studies, tmp_path):
     result, study, plots = report_study(add_attacks(studies["byzantine"]), tmp_path)
-    assert "theirs  two of three signatures are enough" in result.out
+    assert "no delegate can alter a result" in result.out
+    assert "One faulty delegate out of three" in result.out
     assert {block["delegates"] for block in study["blocks"]} >= {3, 100}
     assert all(block["messages"] == block["formula"] for block in study["blocks"])
     assert (len(study["lies"]), plots) == (11, 4)
@@ -69,7 +70,7 @@ def test_the_report_on_microgrids(tmp_path, monkeypatch):
     monkeypatch.setattr(microgrids, "compare", partial(microgrids.compare, models=[GROWING]))
     result, study, plots = report_study(microgrids.run_study(seeds=2), tmp_path, "--json")
     assert result.json["claims"] == study["claims"]
-    assert (study["numbers"]["seeds"], plots) == (2, 8)
+    assert (study["numbers"]["seeds"], plots) == (2, 6)
     assert all(set(claim) == {"name", "theirs", "ours", "gap"} for claim in study["claims"])
 
 

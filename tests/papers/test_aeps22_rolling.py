@@ -29,10 +29,9 @@ from gridpact.papers.aeps22.microgrids.bargain import (
     misreport,
     null_player,
     split_in_two,
-    with_feed_in,
     without_green,
 )
-from gridpact.papers.aeps22.microgrids.claims import CALIBRATED_MICRO, compute_rolling_gains
+from gridpact.papers.aeps22.microgrids.claims import compute_rolling_gains
 from gridpact.papers.aeps22.microgrids.payments import (
     compute_compensation,
     day_surpluses_nano,
@@ -103,10 +102,9 @@ def test_green_attribute_brings_more_trade() -> None:
     assert bargain.traded_kwh < bargain_of(clear_window(day())).traded_kwh
 
 
-def test_the_fitted_feed_in_price_still_fits() -> None:
-    """The study calls this price fitted to the paper's gain. The match is no evidence."""
-    gains = bargain_of(clear_window(with_feed_in(day(), CALIBRATED_MICRO))).gains
-    assert gains == pytest.approx([2133.0] * 4, abs=0.1)
+def with_feed_in(window: MicrogridWindow, micro_per_kwh: int) -> MicrogridWindow:
+    terms = msgspec.structs.replace(window.terms, feed_in_micro_per_kwh=[micro_per_kwh] * 24)
+    return MicrogridWindow(window.ids, terms, window.bids)
 
 
 def test_surplus_falls_as_feed_in_rises() -> None:

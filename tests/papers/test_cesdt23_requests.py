@@ -130,17 +130,13 @@ def test_the_price_rises_in_a_shortage_only_with_the_scarcity_term(
     assert round(price_path(scarcity_percent, 2 * SUPPLY_WH)[-1] / 1e6, 3) == scarce
 
 
-def test_the_study_gives_the_papers_amounts_but_no_distance_from_them(
+def test_the_study_writes_its_days_and_plots(
     days: dict[tuple[int, bool], Day], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(study, "simulate_day", lambda _: days[3, True])
     done = call("lab", "study", "community", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
-    claims = {claim["name"]: claim for claim in done.json["claims"]}
-    assert claims["consumers' cost if 30 % of homes generate"]["theirs"] == "68.3\u00a0%"
-    amounts = [claim for claim in claims.values() if claim["theirs"].endswith("%")]
-    assert len(amounts) == 5
-    assert not any(character.isdigit() for claim in amounts for character in claim["gap"])
+    assert list(done.json["with_market"]) == [str(share) for share in study.SHARES]
     assert "Cost of homes without PV" in (tmp_path / "out" / "index.html").read_text("utf-8")
 
 
@@ -154,3 +150,4 @@ def test_stand_in_data_decide_no_amount_and_refute_no_trend(
     assert not {claim.verdict for claim in claims} & {Verdict.REPRODUCED, Verdict.NOT}
     amounts = [claim for claim in claims if claim.theirs.endswith("%")]
     assert [claim.verdict for claim in amounts] == [Verdict.UNKNOWN] * 6
+    assert not any(character.isdigit() for claim in amounts for character in claim.gap)

@@ -47,7 +47,7 @@ def test_traffic_of_a_community_is_independent_of_the_number_of_communities(
     ]
     costs = [measure(protocol, GROUP, SEED) for protocol in COMPARED]
     study = study_of([few, many], collected, costs)
-    assert len(study.claims) == 7
+    assert len(study.claims) == 2
     assert all(len(row) == len(table.head) for table in study.tables for row in table.rows)
     assert "Orders per second" in study.html
 

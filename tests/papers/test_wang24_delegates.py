@@ -122,9 +122,9 @@ def test_the_command_writes_a_page(tmp_path: Path) -> None:
     arguments = ["lab", "study", "delegates", "--seeds", "2", "--out", str(tmp_path)]
     result = CliRunner().invoke(app, arguments)
     assert result.exit_code == 0, result.output
-    assert "share of malicious delegates with plain DPoS" in result.output
+    assert PLAIN in result.output
     content = json.loads((tmp_path / "study.json").read_text(encoding="utf-8"))
-    assert len(content["claims"]) == 6
+    assert len(content["claims"]) == 1
     assert content["halves_fork"] == {"paper": False, "hardened": False}
     assert str(BANNED) in content["worst"]
     refused = CliRunner().invoke(app, ["lab", "study", "delegates", "--day", "day.json"])

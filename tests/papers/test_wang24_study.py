@@ -6,7 +6,8 @@ import numpy as np
 import pytest
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.papers.wang24.auction import study
+from gridpact.papers.page import percent
+from gridpact.papers.wang24.auction import stages, study
 from gridpact.papers.wang24.auction.year import BUYERS, FEED_IN, RETAIL, SELLERS, Days, clear_days
 from gridpact.papers.wang24.auction.year import load_year as whole_year
 
@@ -46,11 +47,13 @@ def test_the_study_reports_published_and_own_results(
     days: Days, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(study, "load_year", lambda: days)
+    monkeypatch.setattr(stages, "load_year", lambda _: days)
     monkeypatch.setattr(study, "DAY_STRIDE", 1)
     done = call("lab", "study", "auction", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     assert done.json["claims"][0]["theirs"] == "16.7\u00a0%"
-    assert {claim["gap"] for claim in done.json["claims"][:3]} == {study.FITTED}
-    assert len(done.json["buyer_gain"]) == days.load_wh.shape[1]
-    assert "Daily gains, sorted" in (tmp_path / "out" / "index.html").read_text("utf-8")
+    gains = done.json["sellers"][stages.NEW_QUOTES]
+    assert done.json["claims"][0]["ours"] == percent(np.mean(gains))
+    assert [len(gain) for gain in done.json["shading"]["gain"].values()] == [11] * 3
+    assert (tmp_path / "out" / "index.html").read_text("utf-8").count('id="plot-') == 3
     assert call("lab", "study", "auction", "--seeds", 2).code == 2

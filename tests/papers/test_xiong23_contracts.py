@@ -89,7 +89,7 @@ def test_the_study_judges_the_papers_rules(tmp_path: Path, monkeypatch: pytest.M
     assert done.code == 0, done.err
     claims = {claim["name"]: claim for claim in done.json["claims"]}
     assert claims["participants that pay penalties"]["ours"] == "17 and 29"
-    assert claims["members with more credit get a larger share of the fines"]["ours"] == "yes"
+    assert study.is_rising(done.json["fine_shares_nano"])
     assert len(json.loads((tmp_path / "out" / "study.json").read_text())["participants"]) == 30
     # Under our own rules the fine would be smaller, because it scales with the loss.
     row = json.loads((tmp_path / "out" / "study.json").read_text())["participants"][16]

@@ -74,13 +74,10 @@ def test_the_report_on_weighted_raft(studies, tmp_path, monkeypatch):
     monkeypatch.setattr(consensus, "run_elections_and_scores", lambda: studies["elections"])
     result, study, plots = report_study(consensus.run_study(seeds=2), tmp_path, "--seeds", 2)
     assert "theirs  146 / 24 / 30" in result.out
-    assert (len(study["claims"]) > 20, plots) == (True, 11)
-    printed = {"146 / 24 / 30", "about equal", "about 9 %"}
-    assert {claim["theirs"] for claim in study["claims"]} == {
-        *printed,
-        "not given",
-        "not in our copy",
-    }
+    assert "13 replies, 18 votes" in result.out
+    assert (len(study["claims"]), plots) == (7, 8)
+    published = {"146 / 24 / 30", "about equal"}
+    assert {claim["theirs"] for claim in study["claims"]} == {*published, "not given"}
     assert [attack["harm"] for attack in study["lies"]].count(False) == 3
 
 

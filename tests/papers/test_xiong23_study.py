@@ -47,6 +47,7 @@ from gridpact.papers.xiong23.consensus.rounds import (
     decide_round,
     draw_rtts_us,
     plain_rounds,
+    time_saved,
     weighted_rounds,
 )
 from gridpact.papers.xiong23.consensus.savings import (
@@ -61,7 +62,6 @@ from gridpact.papers.xiong23.consensus.savings import (
     crash_savings,
     epoch_kind,
     savings,
-    scenarios,
     season_of,
 )
 from gridpact.papers.xiong23.consensus.savings import PAPER as BY_SCORE
@@ -116,25 +116,29 @@ def test_plain_rounds_always_take_as_long() -> None:
     assert len(rounds[0].credited) == 15
 
 
-def test_weighted_rounds_fluctuate_and_fall() -> None:
+@pytest.mark.parametrize("leader", ["p01", "p02", "p05"])
+def test_weighted_rounds_fluctuate_and_fall(leader: str) -> None:
     """The intermediate node changes; the last 50 rounds are no slower than the first 50, and the
     place of the intermediate node falls from 13 to 15 down to 11. Source: figures 1 to 3.
     """
-    for scenario in scenarios(0):
-        times = [entry.time_us for entry in scenario.weighted]
-        assert len(set(times)) >= 3
-        assert sum(times[-50:]) <= sum(times[:50])
-        assert 13 <= scenario.replies[0] <= 15
-        assert scenario.replies[-1] == 11
-        assert scenario.weighted[0].slowest != scenario.weighted[-1].slowest
+    rounds = weighted_rounds(season_of(0), draw_rtts_us(0, WIDE_US)[leader], leader, by_score)
+    times = [entry.time_us for entry in rounds]
+    assert len(set(times)) >= 3
+    assert sum(times[-50:]) <= sum(times[:50])
+    assert 13 <= len(rounds[0].credited) <= 15
+    assert len(rounds[-1].credited) == 11
+    assert rounds[0].credited[-1] != rounds[-1].credited[-1]
 
 
-def test_total_time_falls_behind_plain_in_all_three_scenarios() -> None:
+@pytest.mark.parametrize("leader", ["p01", "p02", "p05"])
+def test_total_time_falls_behind_plain_in_all_three_scenarios(leader: str) -> None:
     """Source: figures 4 to 6, tables 5 to 7."""
-    for scenario in scenarios(0):
-        shares = [saved for _, _, _, saved in scenario.table()]
-        assert shares == sorted(shares)
-        assert shares[-1] > 5 * POINT
+    rtts_us = draw_rtts_us(0, WIDE_US)[leader]
+    weighted = weighted_rounds(season_of(0), rtts_us, leader, by_score)
+    plain = plain_rounds(rtts_us, leader, ROUNDS)
+    shares = [time_saved(weighted[:count], plain[:count]) for count in (50, 100, 150, 200)]
+    assert shares == sorted(shares)
+    assert shares[-1] > 5 * POINT
 
 
 def test_equal_delays_save_nothing() -> None:

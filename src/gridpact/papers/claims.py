@@ -128,13 +128,15 @@ def numbers(studies: Studies, study: str, *keys: object) -> Any:
     return value
 
 
-def unknown(reason: str, ours: str = "none") -> Answer:
-    """Return an answer with the verdict "cannot be known", for a claim that lacks data.
+def unknown(reason: str, ours: str | Callable[[Studies], str] = "none") -> Answer:
+    """Return an answer with the verdict "cannot be known", for a claim that we cannot test.
 
     Args:
-        ours: the substitute that we use.
+        ours: the substitute that we use, or a function that describes our result with it.
     """
-    return lambda _: Finding(ours, reason, Verdict.UNKNOWN)
+    return lambda studies: Finding(
+        ours if isinstance(ours, str) else ours(studies), reason, Verdict.UNKNOWN
+    )
 
 
 def not_simulated(reason: str) -> Answer:

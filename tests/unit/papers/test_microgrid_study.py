@@ -20,4 +20,4 @@ def test_study_of_a_day_without_trade_omits_only_the_delivery_plot(tmp_path: Pat
     done = call("lab", "study", "microgrids", "--seeds", 2, "--day", path, "--out", out)
     assert done.code == 0, done.err
     assert json.loads((out / "numbers.json").read_text())["numbers"]["bargain"]["traded_kwh"] == 0
-    assert (out / "index.html").read_text().count('id="plot-') == 7
+    assert (out / "index.html").read_text().count('id="plot-') == 5

@@ -2,7 +2,6 @@
 
 from collections import Counter
 from math import inf, log
-from statistics import fmean
 from typing import Any
 
 from gridpact.papers.aeps22.byzantine.cases import (
@@ -12,11 +11,11 @@ from gridpact.papers.aeps22.byzantine.cases import (
     MOVED_MONEY,
     SILENT_FOLLOWER,
 )
-from gridpact.papers.aeps22.byzantine.clearing import ACCEPTED
 from gridpact.papers.aeps22.byzantine.messages import SDBFT, Block
 from gridpact.papers.aeps22.byzantine.rounds import PAPER
+from gridpact.papers.aeps22.microgrids.bargain import Bargain
 from gridpact.papers.aeps22.microgrids.claims import PAPER_GAIN, PAPER_PENALTIES
-from gridpact.papers.aeps22.microgrids.penalties import CONSTANT, GROWING
+from gridpact.papers.aeps22.microgrids.penalties import CONSTANT, GROWING, Comparison
 from gridpact.papers.claims import (
     Answer,
     Control,
@@ -37,6 +36,7 @@ from gridpact.papers.page import MINUS, percent
 
 FEW, MANY = 10, 100
 """Numbers of delegates at which message counts are compared."""
+PLAIN = "without_green_attribute"
 STAND_IN = "loads, prices and devices are a stand-in"
 GAIN_SPREAD_MAX = 0.01
 """Largest difference, in USD, between gains that count as equal."""
@@ -45,9 +45,14 @@ OWN_ERRORS = "follows from our fitted forecast errors; our copy lacks the paper'
 OWN_CHECK = "our copy lacks the paper's proof, and does not say how followers verify a result"
 
 
-def _gains(studies: Studies, kind: str = "bargain") -> list[float]:
-    gains: list[float] = numbers(studies, "microgrids", "numbers", kind).gains
-    return gains
+def _bargain(studies: Studies, kind: str = "bargain") -> Bargain:
+    bargain: Bargain = numbers(studies, "microgrids", "numbers", kind)
+    return bargain
+
+
+def _describe_plain_costs(studies: Studies) -> str:
+    costs = ", ".join(f"{cost:,.0f}" for cost in _bargain(studies, PLAIN).after)
+    return f"{costs} USD".replace("-", MINUS)
 
 
 def _rolling_gains(studies: Studies) -> list[float]:
@@ -59,7 +64,7 @@ def _describe_rolling_gains(studies: Studies) -> str:
     gains = _rolling_gains(studies)
     return (
         f"{min(gains):,.0f} to {max(gains):,.0f} USD with rolling clearing; "
-        f"{_gains(studies)[0]:,.0f} USD each with one clearing for the whole day"
+        f"{_bargain(studies).gains[0]:,.0f} USD each with one clearing for the whole day"
     )
 
 
@@ -112,13 +117,6 @@ def _commits_correct_result(change: str, *cases: str) -> Answer:
     )
 
 
-def _rejects_alterations(studies: Studies) -> bool:
-    """Return whether no tampered result is accepted, and no choice of plans changes a price."""
-    honest, chosen = numbers(studies, "byzantine", "choice").prices
-    altered = numbers(studies, "byzantine", "altered")
-    return honest == chosen and all(alteration.judged != ACCEPTED for alteration in altered)
-
-
 def _block(studies: Studies, protocol: str, delegates: int = MANY) -> Block:
     blocks: list[Block] = numbers(studies, "byzantine", "blocks")
     return next(
@@ -148,12 +146,11 @@ def _penalty(name: str) -> PaperClaim:
     def answer(studies: Studies) -> Finding:
         index = numbers(studies, "microgrids", "numbers", "microgrids").index(name)
         days = numbers(studies, "microgrids", "numbers", "penalties", GROWING, "played")
-        paid = [
-            fmean(getattr(day, method)[index] for day in days) for method in ("unified", "rolling")
-        ]
-        ours = 1 - paid[1] / paid[0]
+        compared = Comparison(GROWING, days)
+        ours = compared.cut(index)
         return Finding(
-            f"{percent(-ours)}, {paid[0]:.1f} to {paid[1]:.1f} USD",
+            f"{percent(-ours)}, {compared.mean_unified(index):.1f} to "
+            f"{compared.mean_rolling(index):.1f} USD",
             f"the amount {OWN_ERRORS}",
             Verdict.SHAPE if ours > 0 else Verdict.NOT,
         )
@@ -187,12 +184,7 @@ CLAIMS = (
             from_claim(
                 "microgrids",
                 "traded energy with and without the green attribute",
-                lambda studies: (
-                    numbers(studies, "microgrids", "numbers", "bargain").traded_kwh
-                    > numbers(
-                        studies, "microgrids", "numbers", "without_green_attribute"
-                    ).traded_kwh
-                ),
+                lambda studies: _bargain(studies).traded_kwh > _bargain(studies, PLAIN).traded_kwh,
                 gap=STAND_IN,
             )
         ),
@@ -231,10 +223,7 @@ CLAIMS = (
         "3.1, table 2",
         "gain of each microgrid",
         f"{PAPER_GAIN:,} USD",
-        on_own_design(
-            f"the amounts cannot be compared, because {STAND_IN}",
-            from_numbers(_describe_rolling_gains, lambda studies: min(_rolling_gains(studies)) > 0),
-        ),
+        unknown(f"the amounts cannot be compared, because {STAND_IN}", _describe_rolling_gains),
     ),
     PaperClaim(
         "3.1, table 2 and figure C1",
@@ -246,29 +235,7 @@ CLAIMS = (
         "3.1",
         "costs without a premium on green energy",
         f"2,618, {MINUS}2,664, {MINUS}2,087, 3,173 USD",
-        on_own_design(
-            f"{OWN_ROLES}, which decides the signs",
-            from_numbers(
-                lambda studies: (
-                    ", ".join(
-                        f"{cost:,.0f}".replace("-", MINUS)
-                        for cost in numbers(
-                            studies, "microgrids", "numbers", "without_green_attribute"
-                        ).after
-                    )
-                    + " USD"
-                ),
-                lambda studies: (
-                    [
-                        cost > 0
-                        for cost in numbers(
-                            studies, "microgrids", "numbers", "without_green_attribute"
-                        ).after
-                    ]
-                    == [True, False, False, True]
-                ),
-            ),
-        ),
+        unknown(f"{OWN_ROLES}, which decides the signs", _describe_plain_costs),
     ),
     PaperClaim(
         "3.1",
@@ -277,13 +244,11 @@ CLAIMS = (
         on_stand_in(
             from_numbers(
                 lambda studies: (
-                    f"{_gains(studies)[0]:,.0f} instead of "
-                    f"{_gains(studies, 'without_green_attribute')[0]:,.0f} USD each, with one "
+                    f"{_bargain(studies).gains[0]:,.0f} instead of "
+                    f"{_bargain(studies, PLAIN).gains[0]:,.0f} USD each, with one "
                     "clearing for the whole day"
                 ),
-                lambda studies: (
-                    min(_gains(studies)) > max(_gains(studies, "without_green_attribute"))
-                ),
+                lambda studies: min(_bargain(studies).gains) > max(_bargain(studies, PLAIN).gains),
                 STAND_IN,
             )
         ),
@@ -339,11 +304,7 @@ CLAIMS = (
         "yes",
         on_own_design(
             f"{OWN_CHECK}; a leader that shows them different bids is untested",
-            from_claim(
-                "byzantine",
-                "Byzantine faults that three delegates tolerate",
-                lambda studies: numbers(studies, "byzantine", "results_decided", PAPER) == 1,
-            ),
+            from_claim("byzantine", "Byzantine faults that three delegates tolerate"),
         ),
     ),
     PaperClaim(
@@ -352,7 +313,7 @@ CLAIMS = (
         "yes",
         on_own_design(
             f"{OWN_CHECK}; accepting any optimal plan is our rule",
-            from_claim("byzantine", "no delegate can alter a result", _rejects_alterations),
+            from_claim("byzantine", "no delegate can alter a result"),
         ),
     ),
     PaperClaim(

@@ -14,29 +14,16 @@ from gridpact.papers.cesdt23.community.days import (
 from gridpact.papers.cesdt23.community.figures import HALF, local_supply_share
 from gridpact.papers.cesdt23.community.homes import PEAK_HOURS
 from gridpact.papers.cesdt23.community.price import requests_by_minute, staggered_requests_by_minute
-from gridpact.papers.cesdt23.community.study import (
-    MINUTE_HOMES,
-    NOON,
-    NOON_BY_SIZE,
-    NOT_COMPARABLE,
-    OUR_INPUTS,
-    SIZES,
-    describe_requests,
-    list_noon_imports_kwh,
-)
+from gridpact.papers.cesdt23.community.study import MINUTE_HOMES, SIZES, SIZES_SHARE
 from gridpact.papers.claims import (
     Answer,
     Control,
-    Finding,
     PaperClaim,
     Studies,
-    Verdict,
     by_construction,
     compare_with_control,
-    from_claim,
     from_numbers,
     numbers,
-    on_own_design,
     on_stand_in,
     unknown,
 )
@@ -45,6 +32,9 @@ from gridpact.papers.page import MINUS, percent
 WITH, WITHOUT = "with_market", "without_market"
 NO_MARKET = "there is no market"
 DAYTIME = range(9, 17)
+NOON = range(11, 14)
+OUR_INPUTS = "our loads, plants and tariff are stand-ins"
+NOON_INPUTS = f"{SIZES_SHARE} % of the homes generate, and {OUR_INPUTS}"
 ABSTRACT = 0.6
 """Fraction of their costs that customers save. Source: abstract."""
 EARNS_FROM = 70
@@ -60,8 +50,8 @@ def _costs(share: int, group: str) -> Callable[[Studies], float]:
     return lambda studies: cost_share(_days(studies, share), group)
 
 
-def _by_share(studies: Studies, energies: str, hours: range, kind: str = WITH) -> list[float]:
-    """Return a household's import in these hours, by percentage of generating households."""
+def _list_imports(studies: Studies, energies: str, hours: range, kind: str = WITH) -> list[float]:
+    """Return a household's import in these hours, for each group of days of this kind."""
     return [
         sum(per_home_kwh(days, energies)[hour] for hour in hours)
         for days in numbers(studies, "community", kind).values()
@@ -92,10 +82,10 @@ def _falling_import(energies: str, hours: range) -> Answer:
     """Return a claim check that households import less as more of them generate."""
     return on_stand_in(
         compare_with_control(
-            lambda studies: _by_share(studies, energies, hours),
+            lambda studies: _list_imports(studies, energies, hours),
             _falls,
             lambda kwh: f"{_ends(kwh, 2)} kWh per home from {hours[0]}:00 to {hours[-1] + 1}:00",
-            Control(NO_MARKET, lambda studies: _by_share(studies, energies, hours, WITHOUT)),
+            Control(NO_MARKET, lambda studies: _list_imports(studies, energies, hours, WITHOUT)),
             chosen="the range is from 10 to 90 % generating homes",
         )
     )
@@ -105,11 +95,23 @@ def _untested_amount(
     place: str, claim: str, theirs: float, ours: Callable[[Studies], float]
 ) -> PaperClaim:
     """Return a claim of an amount, which our result from stand-in data cannot test."""
-    return PaperClaim(
-        place,
-        claim,
-        percent(theirs),
-        lambda studies: Finding(percent(ours(studies)), NOT_COMPARABLE, Verdict.UNKNOWN),
+    answer = unknown(f"untested, because {OUR_INPUTS}", lambda studies: percent(ours(studies)))
+    return PaperClaim(place, claim, percent(theirs), answer)
+
+
+def _describe_requests(by_minute: Sequence[int]) -> str:
+    """Describe the peak and the total of a day's requests."""
+    return (
+        f"at most {max(by_minute)} of {MINUTE_HOMES} homes request at once, with "
+        f"{sum(by_minute):,} requests a day"
+    )
+
+
+def _describe_noon_imports(studies: Studies) -> str:
+    fewest, *_, most = _list_imports(studies, "grid_wh", NOON, "sizes")
+    return (
+        f"{fewest:.2f} kWh per home from {NOON[0]}:00 to {NOON[-1] + 1}:00 with {SIZES[0]} homes, "
+        f"{most:.2f} with {SIZES[-1]}"
     )
 
 
@@ -149,7 +151,7 @@ CLAIMS = (
             compare_with_control(
                 lambda _: requests_by_minute(MINUTE_HOMES),
                 lambda by_minute: max(by_minute) < MINUTE_HOMES / 2,
-                describe_requests,
+                _describe_requests,
                 Control(
                     "every home requests hourly, at a time of its own",
                     lambda _: staggered_requests_by_minute(MINUTE_HOMES),
@@ -202,12 +204,11 @@ CLAIMS = (
         "grid import per home at noon falls as the number of homes grows",
         "yes",
         on_stand_in(
-            from_claim(
-                "community",
-                NOON_BY_SIZE,
-                lambda studies: _falls(
-                    list_noon_imports_kwh(numbers(studies, "community", "sizes"))
-                ),
+            from_numbers(
+                _describe_noon_imports,
+                lambda studies: _falls(_list_imports(studies, "grid_wh", NOON, "sizes")),
+                NOON_INPUTS,
+                otherwise=NOON_INPUTS,
             )
         ),
     ),
@@ -237,12 +238,9 @@ CLAIMS = (
         "4.2, figure 10",
         f"generators earn money if {EARNS_FROM} % of homes generate",
         "yes",
-        on_own_design(
+        unknown(
             f"{OUR_INPUTS}; our generators earn money at every share of generating homes",
-            from_numbers(
-                lambda studies: f"their cost is {percent(_costs(EARNS_FROM, GENERATORS)(studies))}",
-                lambda studies: _costs(EARNS_FROM, GENERATORS)(studies) < 0,
-            ),
+            lambda studies: f"their cost is {percent(_costs(EARNS_FROM, GENERATORS)(studies))}",
         ),
     ),
     PaperClaim(
@@ -277,17 +275,11 @@ CLAIMS = (
         "4.2, figure 10",
         "if 30 % of homes generate, consumers pay less than generators do without the market",
         "yes",
-        on_own_design(
+        unknown(
             f"{OUR_INPUTS}; our generators earn money even without a market",
-            from_numbers(
-                lambda studies: (
-                    f"{percent(_costs(30, CONSUMERS)(studies))}; "
-                    f"{percent(cost_share(_days(studies, 30, WITHOUT), GENERATORS))}"
-                ),
-                lambda studies: (
-                    _costs(30, CONSUMERS)(studies)
-                    < cost_share(_days(studies, 30, WITHOUT), GENERATORS)
-                ),
+            lambda studies: (
+                f"{percent(_costs(30, CONSUMERS)(studies))}; "
+                f"{percent(cost_share(_days(studies, 30, WITHOUT), GENERATORS))}"
             ),
         ),
     ),

@@ -65,24 +65,8 @@ def list_exhibits(studies: Studies) -> list[Exhibit]:
     tracing = studies["tracing"]
     return [
         Exhibit("Figure 2", find_part(studies["job"], "path")),
-        Exhibit(
-            "Table 1, units",
-            find_part(
-                tracing,
-                "Real and virtual data of the units",
-                "A provider sees only the virtual values, here under three different masks. They "
-                "differ from each other and from the real values, which unmasking restores.",
-            ),
-        ),
-        Exhibit(
-            "Table 1, loads",
-            find_part(
-                tracing,
-                "Carbon allocated to loads and losses",
-                "Each load and each line's loss carries the intensity of the power that reaches "
-                "it. The last column adds up to the emissions of both units.",
-            ),
-        ),
+        Exhibit("Table 1, units", find_part(tracing, "Real and virtual data of the units")),
+        Exhibit("Table 1, loads", find_part(tracing, "Carbon allocated to loads and losses")),
         Exhibit("Section 4.3", find_part(tracing, "Wrong answers of two providers")),
         Exhibit("Section 3.1, chains", _draw_messages(studies)),
         Exhibit(

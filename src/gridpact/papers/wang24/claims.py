@@ -1,7 +1,5 @@
 """Claims of [WANG24]: a two-stage auction, and delegates elected by score."""
 
-import numpy as np
-
 from gridpact.papers.claims import (
     Control,
     PaperClaim,
@@ -12,14 +10,13 @@ from gridpact.papers.claims import (
     from_numbers,
     not_simulated,
     numbers,
-    on_own_design,
     on_stand_in,
     unknown,
 )
 from gridpact.papers.outline import describe_spread
 from gridpact.papers.page import percent
 from gridpact.papers.wang24.auction.stages import NEW_QUOTES
-from gridpact.papers.wang24.auction.study import BUYER_GAIN, SELLER_GAIN
+from gridpact.papers.wang24.auction.study import BUYER_GAIN, OUR_DAYS, SELLER_GAIN
 from gridpact.papers.wang24.delegates.study import PLAIN, SEATED, SEATED_BY_LOT, SOON, SOON_BY_LOT
 
 ONE_READING = "untested, because only our reading of section 4.2 contradicts it"
@@ -39,9 +36,8 @@ def describe_gain(studies: Studies, side: str, rule: str = NEW_QUOTES) -> str:
 
 def _gain(claim: str, side: str, theirs: float) -> PaperClaim:
     """Return the claim of a published gain, which our data cannot test."""
-    reason = "the amount follows from the day's generation and the quotes, which are ours"
-    check = from_numbers(lambda studies: describe_gain(studies, side), lambda _: True)
-    return PaperClaim("4.1", claim, percent(theirs), on_own_design(reason, check))
+    answer = unknown(OUR_DAYS, lambda studies: describe_gain(studies, side))
+    return PaperClaim("4.1", claim, percent(theirs), answer)
 
 
 CLAIMS = (
@@ -133,18 +129,12 @@ CLAIMS = (
         "4.2, figure 3",
         "with plain DPoS, the share of malicious delegates keeps growing",
         "yes",
-        on_own_design(
+        unknown(
             "our plain DPoS never replaces a delegate, so the share must grow; our copy does not "
             "describe the paper's",
-            from_numbers(
-                lambda studies: (
-                    f"{100 * _median(studies, PLAIN)[0]:.0f} to "
-                    f"{100 * _median(studies, PLAIN)[-1]:.0f} %"
-                ),
-                lambda studies: (
-                    bool((np.diff(_median(studies, PLAIN)) >= 0).all())
-                    and _median(studies, PLAIN)[-1] > 0.5
-                ),
+            lambda studies: (
+                f"{100 * _median(studies, PLAIN)[0]:.0f} to "
+                f"{100 * _median(studies, PLAIN)[-1]:.0f} %"
             ),
         ),
     ),

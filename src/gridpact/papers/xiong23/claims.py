@@ -240,12 +240,9 @@ CLAIMS = (
         "5.1",
         "buyers pay less than 0.75, sellers get more than 0.40 yuan/kWh",
         "yes",
-        on_own_design(
+        unknown(
             "the paper reports negotiated prices; the rule that rejects all others is ours",
-            from_numbers(
-                lambda _: "at most {:.6f}, at least {:.6f}".format(*_accepted_prices()),
-                lambda _: _accepted_prices()[0] < 0.75 and _accepted_prices()[1] > 0.40,
-            ),
+            "at most {:.6f}, at least {:.6f}".format(*_accepted_prices()),
         ),
     ),
     PaperClaim(

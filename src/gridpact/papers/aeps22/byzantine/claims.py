@@ -1,13 +1,9 @@
 """Claims of [AEPS22] about its consensus protocol, compared with our results."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from gridpact.lab.simulator.timed.replicas import SECOND_US
 from gridpact.papers.aeps22.byzantine.cases import (
-    CALLING_FOLLOWER,
-    DEAD_FOLLOWER,
-    DEAD_LEADER,
-    MOVED_MONEY,
     SOLVED_AGAIN,
     Choice,
 )
@@ -50,7 +46,7 @@ def _list_verdicts(result: Round) -> str:
 def case_claims(
     rounds: Sequence[Round], decided: Mapping[str, int], solved_again: int, choice: Choice
 ) -> list[Claim]:
-    """Compare our results with the paper's cases of a crashed and a cheating delegate (3.3).
+    """Compare our results with the paper's claims about a Byzantine delegate (2.2 and 3.3).
 
     Args:
         decided: for each profile, the number of different results that are committed when the
@@ -59,40 +55,8 @@ def case_claims(
     """
     by_case = {(result.what, result.profile): result for result in rounds}
 
-    def ours(case: str) -> str:
-        return "; ".join(
-            f"{label}: {describe_latency(by_case[case, profile])}"
-            for profile, label in LABELS.items()
-        )
-
-    moved = by_case[MOVED_MONEY, PAPER]
     before, after = choice.prices
     return [
-        Claim(
-            "case 1: one of two followers crashes or refuses to sign a correct result",
-            "two of three signatures are enough",
-            ours(DEAD_FOLLOWER),
-            "none",
-        ),
-        Claim(
-            "case 1, with the follower always requesting a leader change",
-            "the others check the request first; our copy does not say how",
-            ours(CALLING_FOLLOWER),
-            "the check is ours: a majority must request the change",
-        ),
-        Claim(
-            "case 2: the leader lowers its rival's price and raises its own",
-            "rejected; the next leader solves again",
-            f"rejected ({_list_verdicts(moved)}), {moved.leaders[-1]} solves again; "
-            + ours(MOVED_MONEY),
-            "our leader falsifies its proposal; the paper's alters the block after verification",
-        ),
-        Claim(
-            "case 2: the leader crashes",
-            "the next leader solves again",
-            ours(DEAD_LEADER),
-            "none; nearly all of the time is spent waiting for the first leader",
-        ),
         Claim(
             "no delegate can alter a result",
             "yes",
@@ -117,30 +81,21 @@ def case_claims(
 
 
 def cost_claims(blocks: Sequence[Block]) -> list[Claim]:
-    """Compare the message count and latency of a block with those of PBFT."""
+    """Compare the latency of a block with that of PBFT."""
     by_size = {(block.protocol, block.delegates): block for block in blocks}
     sizes = sorted({block.delegates for block in blocks})
     few, many = sizes[1], sizes[-1]
+    names = (SDBFT, f"SDBFT, {HARDENED}", "PBFT")
 
-    def compare(size: int, measure: Callable[[Block], float], unit: str = "") -> str:
-        names = (SDBFT, f"SDBFT, {HARDENED}", "PBFT")
-        amounts = (f"{measure(by_size[name, size]):,.0f}{unit} ({name})" for name in names)
-        return f"{size} delegates: {', '.join(amounts)}"
+    def compare(size: int) -> str:
+        times = (f"{by_size[name, size].took_ms:,.0f}{SPACE}ms ({name})" for name in names)
+        return f"{size} delegates: {', '.join(times)}"
 
     return [
         Claim(
-            "messages per block in SDBFT and PBFT",
-            "O(K) and O(K\N{SUPERSCRIPT TWO})",
-            compare(many, lambda block: block.messages),
-            "none: our reading of SDBFT sends 3 (n - 1), because we built it so; our hardened "
-            "profile sends 4 n (n - 1), twice as many as PBFT",
-        ),
-        Claim(
             "fewer messages make clearing faster",
             "yes; our copy gives no times",
-            "; ".join(
-                compare(size, lambda block: block.took_ms, f"{SPACE}ms") for size in (few, many)
-            ),
+            f"{compare(few)}; {compare(many)}",
             "our reading of SDBFT and PBFT both wait for three sequential messages, and our links "
             "have unlimited bandwidth; our hardened profile is slower than both, because it waits "
             "for conflicting results",

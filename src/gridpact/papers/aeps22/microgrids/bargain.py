@@ -69,13 +69,6 @@ def without_green(window: MicrogridWindow) -> MicrogridWindow:
     )
 
 
-def with_feed_in(window: MicrogridWindow, micro_per_kwh: int) -> MicrogridWindow:
-    """Return the same window at another feed-in price."""
-    periods = len(window.terms.retail_micro_per_kwh)
-    terms = msgspec.structs.replace(window.terms, feed_in_micro_per_kwh=[micro_per_kwh] * periods)
-    return MicrogridWindow(window.ids, terms, window.bids)
-
-
 @dataclass(frozen=True, slots=True)
 class Misreport:
     """Payoff of misreporting a cost to the market, in currency."""

@@ -58,7 +58,7 @@ def run_case_study(seeds: int, progress: Progress = lambda *_: None) -> Study:
         _draw_profiles(window),
         positions_plot(window, day, rolling_day(without_green(window), PERFECT, 0)),
         _draw_hourly_gains(window, day),
-        _tabulate_costs(window, day, green, plain),
+        tabulate_costs(window, day, green, plain),
         _draw_gains(window, green.gains, hourly, gains),
         _tabulate_penalties(window, growing),
     ]
@@ -164,7 +164,8 @@ def _tabulate_devices(window: MicrogridWindow) -> Table:
     return Table("Devices of the microgrids", head, rows, caption)
 
 
-def _tabulate_costs(window: MicrogridWindow, day: Day, green: Bargain, plain: Bargain) -> Table:
+def tabulate_costs(window: MicrogridWindow, day: Day, green: Bargain, plain: Bargain) -> Table:
+    """Tabulate each microgrid's cost with and without trade: the paper's table 2."""
     fee_per_wh = window.terms.fee_per_side_micro_per_kwh / MICRO_PER_CURRENCY / WH_PER_KWH
     rows = []
     for number, name in enumerate(window.ids):

@@ -7,8 +7,6 @@ from gridpact.papers.aeps22.microgrids.bargain import Bargain
 from gridpact.papers.aeps22.microgrids.penalties import CONSTANT, Comparison, SeedResult
 from gridpact.papers.page import MINUS, Claim, percent
 
-CALIBRATED_MICRO = 53_830
-"""Feed-in price that we fitted so that each microgrid gains the paper's amount."""
 PAPER_GAIN = 2133
 PAPER_PENALTIES = {"MG2": (18.8, 0.150), "MG3": (13.5, 0.142)}
 """Penalty that rolling clearing saves, in USD and as a fraction. Source: [AEPS22], 3.2."""
@@ -29,16 +27,10 @@ def format_change(before: float, after: float) -> str:
 
 
 def bargain_claims(window: MicrogridWindow, green: Bargain, plain: Bargain) -> list[Claim]:
-    """Compare the costs, gains and traded energy of a whole-day clearing with the paper's."""
+    """Compare the gains and traded energy of a whole-day clearing with the paper's."""
     spread = max(green.gains) - min(green.gains)
     more = format_change(plain.traded_kwh, green.traded_kwh)
     return [
-        Claim(
-            "costs without trade",
-            "not in our copy",
-            _amounts(green.alone) + " USD",
-            "a stand-in day",
-        ),
         Claim(
             "each microgrid's gain over the day",
             f"{PAPER_GAIN:,} USD",
@@ -59,25 +51,7 @@ def bargain_claims(window: MicrogridWindow, green: Bargain, plain: Bargain) -> l
             f"{green.traded_kwh:,.0f} kWh, {plain.traded_kwh:,.0f} kWh",
             f"{more}; plans of equal cost can have different volumes",
         ),
-        Claim(
-            "costs after trade without the green attribute",
-            "2,618 / \u22122,664 / \u22122,087 / 3,173 USD",
-            _amounts(plain.after).replace("-", MINUS) + " USD",
-            "the amounts follow from the stand-in day, and the signs from the roles that we gave "
-            "its microgrids",
-        ),
     ]
-
-
-def fitted_claim(window: MicrogridWindow, calibrated: Bargain) -> Claim:
-    """Report the gain at the feed-in price that we fitted to the paper's gain."""
-    return Claim(
-        f"each microgrid's gain with a feed-in price of {CALIBRATED_MICRO / 1000000.0:g} "
-        f"instead of {window.terms.feed_in_micro_per_kwh[0] / 1000000.0:g} USD/kWh",
-        "not compared",
-        f"{calibrated.gains[0]:,.1f} USD (fitted)",
-        "we fitted this price to the paper's gain, so the result is no evidence",
-    )
 
 
 def penalty_claims(
@@ -141,11 +115,7 @@ def perfect_claims(perfect: SeedResult) -> list[Claim]:
 
 
 def payment_claims(
-    compared: Sequence[Comparison],
-    perfect: SeedResult,
-    by_first: Sequence[float],
-    by_left: Sequence[float],
-    green: Bargain,
+    compared: Sequence[Comparison], perfect: SeedResult, green: Bargain
 ) -> list[Claim]:
     """Describe the consequences of the paper's rule of settling only the next hour."""
     days = sum(len(comparison.played) for comparison in compared)
@@ -157,8 +127,6 @@ def payment_claims(
             for hour in sample.negative_slots
         }
     )
-    difference = max(abs(a - b) for a, b in zip(by_first, green.transfers, strict=True))
-    exact = max(abs(a - b) for a, b in zip(by_left, green.transfers, strict=True))
     return [
         Claim(
             "each microgrid's gain with hourly rolling clearing and perfect forecasts",
@@ -175,12 +143,5 @@ def payment_claims(
             f"{len(perfect.negative_slots)} with perfect forecasts",
             "eq. (18) is our reconstruction; affected hours of the day: "
             + (", ".join(str(hour) for hour in hours) or "none"),
-        ),
-        Claim(
-            "perfect forecasts: largest difference between rolling and whole-day transfers",
-            "not given",
-            f"{difference:,.1f} USD if settled by first periods, {exact:.6f} USD if settled by "
-            "remaining savings",
-            "first-period costs depend on which of the optimal plans is proposed",
         ),
     ]

@@ -7,7 +7,6 @@ import numpy as np
 from gridpact.core.model import Agreement
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, UWH_PER_KWH, WH_PER_KWH
 from gridpact.markets.microgrid.io.window import MicrogridWindow
-from gridpact.papers.aeps22.microgrids.bargain import Bargain
 from gridpact.papers.aeps22.microgrids.payments import DeliveryCost, day_surpluses_nano, pairs_of
 from gridpact.papers.aeps22.microgrids.penalties import Comparison
 from gridpact.papers.aeps22.microgrids.rolling_day import Day
@@ -101,38 +100,6 @@ def price_plot(window: MicrogridWindow, day: Day, outside: int, total: int) -> P
             *lines,
             step_line("retail", retail, "grid"),
             step_line("feed-in", feed_in, "grid", dashed=True),
-        ],
-    )
-
-
-def cost_plot(window: MicrogridWindow, bargain: Bargain) -> Plot:
-    """Draw costs before and after trade, with one clearing for the whole day."""
-    return draw_bars(
-        "costs",
-        "Cost of the day, before and after trade",
-        f"With one clearing for the whole day, each microgrid gains {bargain.gains[0]:,.0f} USD, "
-        "which turns the two sellers' cost into an income.",
-        ("", "USD"),
-        window.ids,
-        [
-            Bars("each alone", bargain.alone, "grid"),
-            Bars("with trade and transfers", bargain.after, "a"),
-        ],
-    )
-
-
-def volume_plot(window: MicrogridWindow, green: Bargain, plain: Bargain) -> Plot:
-    """Plot each microgrid's daily net sales with and without a premium on green energy."""
-    return draw_bars(
-        "volumes",
-        "Daily net sales, with and without the green attribute",
-        f"{green.traded_kwh:,.0f} kWh are traded with the green attribute, and "
-        f"{plain.traded_kwh:,.0f} kWh without it. Negative values are purchases.",
-        ("", "kWh"),
-        window.ids,
-        [
-            Bars("with the green attribute", green.net_sales_kwh, "c"),
-            Bars("without the green attribute", plain.net_sales_kwh, "grid"),
         ],
     )
 

@@ -5,6 +5,7 @@ Source: [AEPS22], section 3.2 of its case study and its table 3.
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from statistics import fmean
 
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.markets.microgrid.io.window import MicrogridWindow
@@ -46,11 +47,11 @@ class Comparison:
 
     def mean_rolling(self, number: int) -> float:
         """Return a microgrid's mean penalty under rolling clearing."""
-        return _mean([sample.rolling[number] for sample in self.played])
+        return fmean(sample.rolling[number] for sample in self.played)
 
     def mean_unified(self, number: int) -> float:
         """Return a microgrid's mean penalty under unified clearing."""
-        return _mean([sample.unified[number] for sample in self.played])
+        return fmean(sample.unified[number] for sample in self.played)
 
     def cut(self, number: int) -> float:
         """Return the fraction of a microgrid's mean penalty that rolling clearing saves."""
@@ -120,7 +121,3 @@ def summarise_days(rolling: Day, unified: Day) -> SeedResult:
 
 def _currency(nano: list[int]) -> list[float]:
     return [amount / NANO_PER_CURRENCY for amount in nano]
-
-
-def _mean(values: list[float]) -> float:
-    return sum(values) / len(values)

@@ -18,28 +18,24 @@ from gridpact.papers.aeps22.microgrids.bargain import (
     misreport,
     null_player,
     split_in_two,
-    with_feed_in,
     without_green,
 )
+from gridpact.papers.aeps22.microgrids.case_study import tabulate_costs
 from gridpact.papers.aeps22.microgrids.claims import (
-    CALIBRATED_MICRO,
     bargain_claims,
     compute_rolling_gains,
-    fitted_claim,
     format_change,
     payment_claims,
     penalty_claims,
     perfect_claims,
 )
 from gridpact.papers.aeps22.microgrids.figures import (
-    cost_plot,
     delivery_plot,
     penalty_plot,
     positions_plot,
     price_plot,
     storage_plot,
     surplus_plot,
-    volume_plot,
 )
 from gridpact.papers.aeps22.microgrids.payments import (
     Choice,
@@ -108,7 +104,6 @@ def run_study(
         progress(next(done), steps)
 
     green, plain = bargain_of(clear_window(window)), bargain_of(clear_window(without_green(window)))
-    calibrated = bargain_of(clear_window(with_feed_in(window, CALIBRATED_MICRO)))
     step()
     sellers = [number for number, kwh in enumerate(green.net_sales_kwh) if kwh > 0]
     buyers = [number for number, kwh in enumerate(green.net_sales_kwh) if kwh < 0]
@@ -125,15 +120,14 @@ def run_study(
         for permille in SELLER_REPORTED_PERMILLE
     ]
     step()
-    claims = [*bargain_claims(window, green, plain), fitted_claim(window, calibrated)]
+    claims = bargain_claims(window, green, plain)
     claims += penalty_claims(window, compared, sellers) + perfect_claims(paid.perfect)
-    claims += payment_claims(compared, paid.perfect, paid.by_first, paid.by_left, green)
+    claims += payment_claims(compared, paid.perfect, green)
     numbers: dict[str, object] = {
         "seeds": seeds,
         "microgrids": list(window.ids),
         "bargain": green,
         "without_green_attribute": plain,
-        "feed_in_calibrated": calibrated,
         "penalties": {comparison.error: comparison.numbers for comparison in compared},
         "misreports": [asdict(report) | {"change": report.change} for report in misreports],
         **_payment_numbers(paid, green),
@@ -144,13 +138,12 @@ def run_study(
         "Bargaining microgrids with hourly rolling clearing",
         f"{LEAD} Averages are over {seeds} seeds.",
         [
+            tabulate_costs(window, paid.rolling, green, plain),
             _manipulation_table(window, green, misreports, paid.choice),
             _transfers(window, paid, green),
             _compensations(paid.compensated),
             positions_plot(window, paid.rolling),
             storage_plot(window, paid.rolling),
-            cost_plot(window, green),
-            volume_plot(window, green, plain),
             price_plot(window, paid.rolling, *paid.outside),
             penalty_plot(compared),
             surplus_plot(paid.rolling),

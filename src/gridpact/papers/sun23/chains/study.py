@@ -31,7 +31,7 @@ from gridpact.papers.aeps22.byzantine.messages import decide_block
 from gridpact.papers.page import Claim, Progress, Study, Table, percent, short
 from gridpact.papers.plots import Line, Plot, draw_lines
 from gridpact.papers.protocols.steady_state import Cost, measure
-from gridpact.papers.sun23.chains.accuracy import Standing, describe_standing, simulate_elections
+from gridpact.papers.sun23.chains.accuracy import Standing, simulate_elections
 from gridpact.papers.sun23.chains.collection import (
     READING_BYTES,
     READINGS,
@@ -125,69 +125,6 @@ def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
     ]
 
 
-def _accuracy_claims(standings: Sequence[Standing]) -> list[Claim]:
-    """Compare a member's election rank when it reports wrong and correct carbon results."""
-    if not standings:
-        return []
-    wrong, correct = map(describe_standing, standings)
-    theirs = "yes, in the choice of supervisors"
-    ours = f"with wrong results {wrong}; with correct ones {correct}"
-    gap = "the definition of accuracy, its weight and the loss of a seat are ours"
-    return [Claim("parent chain: nodes are ranked by their carbon accuracy", theirs, ours, gap)]
-
-
-def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> list[Claim]:
-    """Compare the paper's reasons for separate chains and for UDP with the measurements."""
-    first, last = rounds[0], rounds[-1]
-    udp, _, tls, lossy, answered, lossy_tls = collected
-    return [
-        Claim(
-            "on a shared chain, every node executes the orders of all communities",
-            "every transaction needs the consensus of all nodes, which limits throughput",
-            f"{last.one.work_ms:,.0f} ms per slot with {last.communities} communities, "
-            f"{first.one.work_ms:,.0f} ms with one",
-            "shape only: every community adds orders and a validator; the paper gives no numbers",
-        ),
-        Claim(
-            "slave chains reduce the pressure on consensus nodes",
-            "yes",
-            f"with {last.communities} communities, {last.own.work_ms + last.master.work_ms:,.0f} "
-            f"ms per slot for a validator that serves both levels, and {last.one.work_ms:,.0f} ms "
-            "on a shared chain",
-            "shape only: the chains' sizes and workload are ours; with one community, the parent "
-            "chain only adds work",
-        ),
-        Claim(
-            "on separate chains, a node's load stays constant",
-            NOT_CLAIMED,
-            f"{last.own.work_ms:,.0f} ms per slot with {last.communities} communities, "
-            f"{first.own.work_ms:,.0f} ms with one",
-            "follows from our set-up: each chain has four validators, and nobody trades between "
-            "chains",
-        ),
-        Claim(
-            "altering a block requires altering all blocks anchored with it",
-            "almost all data of the network, if all of it stores the parent chain's blocks",
-            f"{QUORUM} of {OWN_VALIDATORS} validators can rewrite an unanchored ledger; with "
-            f"anchors, {QUORUM} of the {OWN_VALIDATORS} parent validators must also rewrite all "
-            "later parent blocks",
-            "an argument about our layout, in which only the parent's validators store its blocks",
-        ),
-        Claim(
-            "UDP suits the collection of parameters better than TCP",
-            "for sending to multiple nodes: no connection set-up, and a header of 8 bytes instead "
-            "of 20",
-            f"a reading takes {udp.median_ms:.0f} ms and {udp.sent_bytes:,.0f} bytes over UDP, "
-            f"and {tls.median_ms:.0f} ms and {tls.sent_bytes:,.0f} bytes over TLS",
-            f"TLS and packet loss are our additions: at a loss rate of {percent(lossy.loss)}, "
-            f"{lossy.missing} of {READINGS} readings never arrive. With retransmission all "
-            f"arrive, within {answered.longest_ms:,.0f} ms over UDP and "
-            f"{lossy_tls.longest_ms:,.0f} ms over TLS. Our datagrams are signed but not "
-            "encrypted",
-        ),
-    ]
-
-
 def _work_table(rounds: Sequence[Round]) -> Table:
     """Tabulate messages, traffic and CPU time per slot, one column per number of communities."""
     parts: dict[str, Callable[[Round], tuple[Work, int]]] = {
@@ -276,9 +213,7 @@ def count_messages(progress: Progress = lambda *_: None) -> Study:
         for slot in results["rounds"]
     ]
     parts = [_collecting_table(results["collected"])]
-    return replace(
-        study, parts=parts, numbers=results, claims=_protocol_claims(results["protocols"])
-    )
+    return replace(study, parts=parts, numbers=results)
 
 
 def study_of(
@@ -297,7 +232,8 @@ def study_of(
         "chains",
         "One chain, or one for each community",
         "Sun et al. (2023), section 3.1, argue for a parent chain with slave chains, and for UDP. "
-        "We measure their reasons in a set-up of our own.",
+        "We measure their reasons in a set-up of our own, in which nobody trades between chains. "
+        "TLS and packet loss are our additions, and our datagrams are signed but not encrypted.",
         [_work_table(rounds), _orders_plot(rounds), _collecting_table(collected)],
         {
             "rounds": [
@@ -308,7 +244,7 @@ def study_of(
             "protocols": costs,
             "standings": standings,
         },
-        _claims(rounds, collected) + _protocol_claims(costs) + _accuracy_claims(standings),
+        _protocol_claims(costs),
     )
 
 

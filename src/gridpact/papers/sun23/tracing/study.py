@@ -23,7 +23,7 @@ from gridpact.energy.carbon.masking import (
     unmask_solution,
 )
 from gridpact.energy.carbon.masking.checks import difference
-from gridpact.papers.page import Claim, Progress, Study, Table
+from gridpact.papers.page import Progress, Study, Table
 from gridpact.papers.sun23.tracing.attacks import CheckResults, bits, run_attacks
 
 if TYPE_CHECKING:
@@ -43,7 +43,8 @@ LEAD = (
     "A simulation of section 4.3 of Sun et al. (2023): a provider traces carbon in a four-bus "
     "system from masked data, and a second provider checks it. The paper's numbers are in a "
     "table that our copy lacks, so the data here are from Wang et al. (2022), and may differ. "
-    "The masks are our reconstruction, and we chose the wrong answers."
+    "The masks are our reconstruction, and we chose the wrong answers. No real-valued mask is as "
+    "strong as encryption."
 )
 
 
@@ -134,15 +135,11 @@ def _shows_degrees(problem: Problem, name: str) -> bool:
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Run the case and compare it with the paper."""
+    """Run the case, and tabulate its results."""
     results = run_case()
     progress(1, 1)
-    # The first entry is the honest case, which passes without being a missed attack.
-    missed = [attack for attack, passed in results.attack_checks.items() if passed.double][1:]
-    attack_count = len(results.attack_checks) - 1
     real = results.real
     total = float(real.source_t_per_h.sum())
-    revealing = [name for name, reveals in results.degrees_shown.items() if reveals]
     return Study(
         "tracing",
         "Carbon traced from masked data",
@@ -160,39 +157,6 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
             "told": results.attack_checks,
             "degrees_shown": results.degrees_shown,
         },
-        [
-            Claim(
-                "results from masked data equal the true results",
-                "implied, after unmasking",
-                "they differ by at most "
-                f"{max(masked.apart for masked in results.masked.values()):.0e} of the largest "
-                "value, for each of three kinds of masks",
-                "by construction: the masks are invertible, so these are rounding errors",
-            ),
-            Claim(
-                "all emitted carbon is allocated to loads and losses",
-                "yes",
-                f"{total:.2f} t/h are emitted, and {abs(float(real.residual_t_per_h[0])):.0e} t/h "
-                "are unaccounted for",
-                "by construction: proportional sharing conserves carbon at every bus",
-            ),
-            Claim(
-                "comparing the answers of two providers ensures correct results",
-                "yes",
-                f"{attack_count - len(missed)} of {attack_count} kinds of wrong answers "
-                "are detected",
-                "; ".join(f"missed: {attack}" for attack in missed)
-                + ". The paper's masks have a random vector, and providers do not know them",
-            ),
-            Claim(
-                "masks hide the grid's data from the provider",
-                "yes",
-                f"{len(MASKS) - len(revealing)} of {len(MASKS)} kinds of masks hide how many "
-                "neighbours each node has",
-                f"our {', '.join(revealing)} mask reveals this, whereas the paper asks for a "
-                "random non-singular matrix; no real-valued mask is as strong as encryption",
-            ),
-        ],
     )
 
 
@@ -231,7 +195,8 @@ def _unit_table(results: TracingResults) -> Table:
         "Real and virtual data of the units",
         ("", "real", *(f"virtual, {number}" for number in range(1, 1 + len(MASKS)))),
         rows,
-        "Virtual values are those that a provider computes and returns. Each task gets a new mask.",
+        "A provider sees only the virtual values, here under three different masks. They differ "
+        "from each other and from the real values, which unmasking restores.",
     )
 
 
@@ -260,7 +225,13 @@ def _flow_table(results: TracingResults) -> Table:
             strict=True,
         )
     ]
-    return Table("Carbon allocated to loads and losses", ("", "MW", "t/MWh", "t/h"), rows)
+    return Table(
+        "Carbon allocated to loads and losses",
+        ("", "MW", "t/MWh", "t/h"),
+        rows,
+        "Each load and each line's loss carries the intensity of the power that reaches it. The "
+        "last column adds up to the emissions of both units.",
+    )
 
 
 def _attack_table(results: TracingResults) -> Table:

@@ -24,6 +24,8 @@ DAY_STRIDE = 5
 SUN_SHARES = (0.25, 0.5, 1.0, 2.0)
 """Ratios of the year's generation to its load. The main results use 1, which is not fitted."""
 ONE_STAGE, NEW_QUOTES, MEAN_PRICE = "first stage only", "new quotes", "all quote the mean"
+RULES = (ONE_STAGE, NEW_QUOTES, MEAN_PRICE)
+STEPS = len(RULES) + len(SUN_SHARES)
 
 
 def scatter_around_mean(rng: np.random.Generator) -> Requoting:
@@ -52,17 +54,15 @@ def measure_gains(days: Days, rule: str, seed: int) -> tuple[float, float]:
 
 def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study:
     """Clear sample days with each rule for the second stage, and then with more or less PV."""
-    rules = (ONE_STAGE, NEW_QUOTES, MEAN_PRICE)
-    steps = len(rules) + len(SUN_SHARES)
     days = load_year(1).take_every(DAY_STRIDE)
     gains: dict[str, FloatArray] = {}
-    for rule in rules:
+    for rule in RULES:
         gains[rule] = np.array([measure_gains(days, rule, seed) for seed in range(seeds)])
-        progress(len(gains), steps)
+        progress(len(gains), STEPS)
     by_share = []
     for share in SUN_SHARES:
         by_share.append(measure_gains(load_year(share).take_every(DAY_STRIDE), NEW_QUOTES, 0))
-        progress(len(gains) + len(by_share), steps)
+        progress(len(gains) + len(by_share), STEPS)
     numbers = {
         "sellers": {rule: values[:, 0] for rule, values in gains.items()},
         "buyers": {rule: values[:, 1] for rule, values in gains.items()},

@@ -1,17 +1,16 @@
-"""Auction study: the gains of [WANG24], 4.1, over a year, and the payoff of shading quotes."""
+"""Auction study: the gains of [WANG24], 4.1, and the payoff of shading quotes."""
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from gridpact.papers.page import Claim, Progress, Study, percent
 from gridpact.papers.plots import Line, Plot, draw_lines
+from gridpact.papers.wang24.auction import stages
 from gridpact.papers.wang24.auction.year import (
     BUYERS,
-    FEED_IN,
-    RETAIL,
     SELLERS,
-    AuctionResults,
+    SUN_SHARE,
     Quoting,
     clear_days,
     load_year,
@@ -22,9 +21,7 @@ if TYPE_CHECKING:
 
 SELLER_GAIN, BUYER_GAIN = 0.167, 0.076
 """Published relative gains of sellers and buyers. Source: [WANG24], 4.1."""
-FITTED = "not compared, because our ratio of generation to load is fitted to the published gains"
-PERCENTILES = (5, 95)
-"""Percentiles that enclose 90 % of the days."""
+OUR_DAYS = "the amount follows from the day's generation and the quotes, which are ours"
 SEED = 1
 DAY_STRIDE = 14
 """Quoting strategies are compared on every 14th day only, which is a sufficient sample."""
@@ -36,80 +33,11 @@ SHADING_SELLER = len(BUYERS)
 LABELS = {"all ask as much": "all use the same markup"}
 """Legend labels that differ from the strategy's key in the JSON file."""
 LEAD = (
-    "Claims of Wang et al. (2024), section 4.1, simulated on each day of a year. The feed-in "
-    "price is 0.45 and the retail price 0.67 yuan/kWh, and the two-stage auction clears every "
-    "hour. Our copy names the paper's data sets, but not its day or series, so we use SimBench "
-    "profiles. Their ratio of generation to load is fitted to the two published gains, so no gain "
-    "on this page is evidence for or against the paper. If all traders quote the grid's "
-    "prices, the second stage never trades."
+    "The two-stage auction of Wang et al. (2024), section 4.1, cleared every hour on sample days "
+    "of a year. The feed-in price is 0.45 and the retail price 0.67 yuan/kWh. Our copy names the "
+    "paper's data sets, but not its day or series, so we use SimBench profiles, and no gain on "
+    "this page is evidence for or against the paper."
 )
-
-
-def study_of(
-    honest: AuctionResults, random: AuctionResults, shading: dict[str, list[float]]
-) -> Study:
-    """Build the report from the simulation results.
-
-    Args:
-        honest: results of the year in which all traders quote the grid's prices.
-        random: results of the year in which all traders quote at random between these prices.
-        shading: the shading seller's gain over the grid, by the other traders' strategy and then by
-            entry of `MARKUPS`.
-    """
-    more, less = honest.gains
-    sellers, buyers = map(percent, random.gains)
-    claims = [
-        _gain("sellers' gain over the feed-in tariff", SELLER_GAIN, more, honest.seller_gain),
-        _gain("buyers' saving against the retail tariff", BUYER_GAIN, less, honest.buyer_gain),
-        Claim(
-            "days on which both gains occur",
-            "one day, which is not named",
-            "not counted",
-            FITTED,
-        ),
-        Claim(
-            "ratio of generation to load on that day",
-            "not in our copy",
-            f"{implied_ratio():.2f}, fitted",
-            "the two gains imply it if they refer to totals, and all trades are at the midpoint "
-            "of the grid's prices",
-        ),
-        Claim(
-            "gains if all traders quote at random",
-            "not given",
-            f"sellers {sellers}, buyers {buyers}, with the fitted ratio",
-            "the second stage trades the energy that the quotes left unmatched",
-        ),
-    ]
-    numbers = {
-        "gains": {"sellers": more, "buyers": less},
-        "seller_gain": honest.seller_gain,
-        "buyer_gain": honest.buyer_gain,
-        "shading": {"kept": list(MARKUPS), "gain": shading},
-    }
-    plots = [_days_plot(honest), _shading_plot(shading)]
-    return Study(
-        "auction", "Three buyers and four sellers in the auction", LEAD, plots, numbers, claims
-    )
-
-
-def _days_plot(honest: AuctionResults) -> Plot:
-    lines = []
-    for name, gains, colour in (
-        ("sellers", honest.seller_gain, "a"),
-        ("buyers", honest.buyer_gain, "b"),
-    ):
-        ordered = 100 * np.sort(gains[np.isfinite(gains)])
-        lines.append(Line(name, range(1, len(ordered) + 1), ordered.tolist(), colour))
-    return draw_lines(
-        "days",
-        "Daily gains, sorted",
-        "Sellers gain most on cloudy days, when all their energy finds a buyer; buyers gain most "
-        "on sunny days. The upper bounds of the gains are 24.4 and 16.4 %. The ratio of "
-        "generation to load is fitted.",
-        ("days", "gain over the grid (%)"),
-        lines,
-    )
 
 
 def _shading_plot(shading: dict[str, list[float]]) -> Plot:
@@ -118,7 +46,8 @@ def _shading_plot(shading: dict[str, list[float]]) -> Plot:
         "A seller's gain by markup",
         "A seller with a markup is matched after truthful sellers. If all traders shade equally, "
         "nothing changes up to the midpoint, and beyond it nothing is traded. Among random "
-        "quotes, a small markup pays slightly.",
+        f"quotes, a small markup pays slightly. Generation is {SUN_SHARE} of the load here, a "
+        "ratio that is fitted to the two published gains.",
         ("markup (% of the spread between grid prices)", "gain (%)"),
         [
             Line(
@@ -132,26 +61,11 @@ def _shading_plot(shading: dict[str, list[float]]) -> Plot:
     )
 
 
-def implied_ratio() -> float:
-    """Return the generation-to-load ratio that the two published gains imply.
-
-    At price p sellers gain (p - feed-in) Q / (feed-in S) and buyers (retail - p) Q / (retail B),
-    where Q is the traded energy, S the generation and B the load. Truthful quotes clear at the
-    midpoint of the two grid prices.
-    """
-    half_spread = (RETAIL - FEED_IN) / 2
-    return (BUYER_GAIN * RETAIL / half_spread) / (SELLER_GAIN * FEED_IN / half_spread)
-
-
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Clear a year with truthful and with random quotes, then sample days with each markup."""
-    days, steps = load_year(), 2 + len(MARKUPS)
-    honest = clear_days(days)
-    progress(1, steps)
-    rng = np.random.default_rng(SEED)
-    random = clear_days(days, lambda _: rng.random(TRADERS))
-    progress(2, steps)
-    sample = days.take_every(DAY_STRIDE)
+    """Measure the gains with each rule for the second stage, and then with each markup."""
+    steps = stages.STEPS + len(MARKUPS)
+    gains = stages.run_study(progress=lambda done, _: progress(done, steps))
+    sample = load_year().take_every(DAY_STRIDE)
     shading: dict[str, list[float]] = {}
     for number, markup in enumerate(MARKUPS):
         for name, quoting in (
@@ -162,8 +76,19 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
             cleared = clear_days(sample, quoting)
             earned, grid = cleared.earned_nano[0].sum(), cleared.grid_earned_nano[0].sum()
             shading.setdefault(name, []).append(float(earned / grid) - 1)
-        progress(3 + number, steps)
-    return study_of(honest, random, shading)
+        progress(stages.STEPS + number + 1, steps)
+    numbers: dict[str, Any] = {**gains.numbers, "shading": {"kept": list(MARKUPS), "gain": shading}}
+    claims = [
+        Claim(name, percent(theirs), percent(numbers[side][stages.NEW_QUOTES].mean()), OUR_DAYS)
+        for name, side, theirs in (
+            ("sellers' gain over the feed-in tariff", "sellers", SELLER_GAIN),
+            ("buyers' saving against the retail tariff", "buyers", BUYER_GAIN),
+        )
+    ]
+    plots = [*gains.parts, _shading_plot(shading)]
+    return Study(
+        "auction", "Three buyers and four sellers in the auction", LEAD, plots, numbers, claims
+    )
 
 
 def _quotes(markup: float, others: np.random.Generator | None = None) -> Quoting:
@@ -175,14 +100,3 @@ def _quotes(markup: float, others: np.random.Generator | None = None) -> Quoting
         return markups
 
     return quoting
-
-
-def _gain(name: str, theirs: float, ours: float, by_day: FloatArray) -> Claim:
-    low, high = np.nanpercentile(by_day, PERCENTILES)
-    return Claim(
-        name,
-        percent(theirs),
-        f"{percent(ours)} over a year; between {percent(low)} and {percent(high)} on 90 % of the "
-        "days, with the fitted ratio",
-        FITTED,
-    )

@@ -8,7 +8,7 @@ import numpy as np
 
 from gridpact.consensus.dpos.hardened.protocol import SCORE
 from gridpact.lab.simulator.paper_protocols import PAPERS
-from gridpact.papers.page import Claim, Progress, Study, percent
+from gridpact.papers.page import Claim, Part, Progress, Study, Table, percent
 from gridpact.papers.plots import Line, Plot, draw_lines
 from gridpact.papers.wang24.delegates.partition import DELEGATES as APART
 from gridpact.papers.wang24.delegates.partition import halves_fork
@@ -80,56 +80,28 @@ class DelegateResults:
         return np.asarray(np.median(self.shares[variant], axis=0))
 
     @property
-    def claims(self) -> list[Claim]:
-        """The paper's claims on the share of malicious delegates (figure 3), with our results."""
-        plain, literal, queue = map(self.median, (PLAIN, LITERAL, QUEUE))
-        seated, seated_no_ban, seated_by_lot = (
-            percent(self.median(variant).max())
-            for variant in (SEATED, SEATED_NO_BAN, SEATED_NO_BAN_BY_LOT)
-        )
-        crossing = float((self.shares[SEATED].max(axis=1) > 0.5).mean())
-        return [
-            Claim(
-                "share of malicious delegates with elections by score",
-                "never above 50 % in 24 rounds",
-                f"at most {percent(float(self.shares[SOON].max()))} in any sample, if a banned "
-                "node is honest again after its ban",
-                f"at most {percent(float(self.shares[SOON_BY_LOT].max()))} with delegates drawn "
-                "by lot and the same bans",
-            ),
-            Claim(
-                "share with elections by score, without bans",
-                "not shown separately from the bans",
-                f"the median reaches 50 % {_round(self.median(NO_BAN))} if all nodes can turn, "
-                f"and peaks at {seated_no_ban} if only seated delegates can",
-                f"elections by lot reach 50 % {_round(self.median(NO_BAN_BY_LOT))}, and peak at "
-                f"{seated_by_lot}, respectively; we assume that malicious nodes default on their "
-                "contracts",
-            ),
-            Claim(
-                "share if nodes stay malicious permanently",
-                "never above 50 %; our copy does not say which nodes can turn, or for how long",
-                f"if only seated delegates can turn, the median peaks at {seated}, and "
-                f"{percent(crossing)} of the samples exceed half; if all nodes can, it reaches "
-                f"50 % {_round(literal)}",
-                "if all nodes can turn, no election could succeed: from round 17 on, too few "
-                "honest nodes remain to fill half of the seats",
-            ),
-            Claim(
-                "share if a malicious delegate is detected only when it proposes a block",
-                "not given; our copy does not say when the experiment detects or elects",
-                f"reaches 50 % {_round(queue)}, and peaks at {percent(queue.max())}",
-                "this is our reading of the queue in 3.3.2: one proposal per round exposes too "
-                "few delegates, and the next election comes too late",
-            ),
-            Claim(
-                "share of malicious delegates with plain DPoS",
-                "much higher from the start, and growing",
-                f"{percent(plain[0])} at the start, {percent(plain[-1])} in the last round",
-                "our nodes have no record yet, so both elections start at the same share; our "
-                "plain DPoS never replaces a delegate, so its share must grow",
-            ),
+    def table(self) -> Table:
+        """The peak of the malicious fraction under each variant of the rules."""
+        rows = [
+            (
+                LABELS.get(variant, variant),
+                percent(self.median(variant).max()),
+                _round(self.median(variant)),
+                percent(shares.max()),
+                percent((shares.max(axis=1) > 0.5).mean()),
+            )
+            for variant, shares in self.shares.items()
         ]
+        return Table(
+            "Share of malicious delegates",
+            ("rules", "median's peak", "median at half", "highest sample", "samples above half"),
+            rows,
+            "The paper's share with elections by score never exceeds half. If all nodes can turn "
+            "permanently, no election could achieve that, because from round 17 on, too few honest "
+            "nodes remain to fill half of the seats. Detection only when proposing is our reading "
+            "of the queue in 3.3.2. Our plain DPoS never replaces a delegate, so its share must "
+            "grow.",
+        )
 
     @property
     def plots(self) -> list[Plot]:
@@ -249,8 +221,8 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
         "stated otherwise, we hold an election in every round. This is a model of "
         "reputation; it does not show how Byzantine delegates affect a chain."
     )
-    claims = [*results.claims, _half_claim(forks)]
-    return Study("delegates", "Malicious delegates", lead, results.plots, numbers, claims)
+    parts: list[Part] = [results.table, *results.plots]
+    return Study("delegates", "Malicious delegates", lead, parts, numbers, [_half_claim(forks)])
 
 
 def _half_claim(forks: Mapping[str, bool]) -> Claim:

@@ -15,32 +15,23 @@ from gridpact.papers.xiong23.consensus.elections import (
     PAPER_RANK,
     SweepPoint,
 )
+from gridpact.papers.xiong23.consensus.market import DEFAULT_PERMILLE
 from gridpact.papers.xiong23.consensus.savings import (
-    EPOCH_FAULTS,
-    FLEXIBLE,
-    NO_PART,
-    PAPER,
     CorrelationPoint,
     Mean,
-    epoch_kind,
 )
 
 NOT_GIVEN = "not given"
 PAIRS = 15
-DECAY = 0.951229
-"""Factor exp(-0.05) by which credit decays every 30 rounds."""
 PAPER_WON = {"p01": 146, "p02": 24, "p05": 30}
 """Wins in 200 weighted elections; no other participant wins. Source: [XIONG23], section 5.2.1."""
 FITTED_VOLUMES = (
     "not comparable: our copy lacks the volumes and carbon balances, and we fitted ours so that "
     "these three win"
 )
-FITTED_DELAYS = "not comparable: our copy gives no link delays, and we fitted ours to this figure"
 
 
-def credit_curves(
-    rounds: int, shortfall_permille: int = 300, rules: ScoreRules = PAPER_RULES
-) -> tuple[list[float], list[float]]:
+def credit_curves(rounds: int, rules: ScoreRules = PAPER_RULES) -> tuple[list[float], list[float]]:
     """Return the credit after each round, in points, of a complying and a defaulting participant.
 
     The first starts at 0 and the second at 100. Fifteen pairs trade equal volumes, so each share is
@@ -55,13 +46,7 @@ def credit_curves(
     }
     board["s01"] = ScoreParts(100 * POINT_MICRO, 0, 0, 0, 0, 0, 0)
     deals = [
-        Delivery(
-            f"s{pair:02}",
-            f"b{pair:02}",
-            1000,
-            1000 - shortfall_permille if pair == 1 else 1000,
-            1000,
-        )
+        Delivery(f"s{pair:02}", f"b{pair:02}", 1000, DEFAULT_PERMILLE if pair == 1 else 1000, 1000)
         for pair in range(PAIRS)
     ]
     complying, defaulting = [], []
@@ -71,31 +56,6 @@ def credit_curves(
         complying.append(traded["s00"].credit_micro / POINT_MICRO)
         defaulting.append(board["s01"].credit_micro / POINT_MICRO)
     return complying, defaulting
-
-
-def score_claims() -> list[Claim]:
-    """List key values of our credit score curves; our copy of the paper lacks their figures."""
-    complying, defaulting = credit_curves(900)
-    mild = credit_curves(60, 100)[1]
-    after_first = complying[29] * DECAY
-    below = next(k for k, points in enumerate(defaulting, 1) if points < 1)
-    mild_below = next(k for k, points in enumerate(mild, 1) if points < 1)
-    rows = [
-        ("credit after 10 rounds, starting from 0", f"{complying[9]:.1f}"),
-        ("credit before and after the first decay", f"{complying[29]:.1f}, {after_first:.1f}"),
-        ("credit after 200 rounds", f"{complying[199]:.1f}"),
-        (
-            "upper and lower end of the credit's limit cycle",
-            f"{complying[899]:.2f}, {complying[899] * DECAY:.2f}",
-        ),
-        ("credit after 10 rounds with a shortfall of 30 %", f"{defaulting[9]:.1f}"),
-        ("time until credit is below 1, with a shortfall of 30 %", f"{below} rounds"),
-        ("time until credit is below 1, with a shortfall of 10 %", f"{mild_below} rounds"),
-    ]
-    return [
-        Claim(name, "not in our copy", ours, "computed from our reading of the paper's formulas")
-        for name, ours in rows
-    ]
 
 
 def election_claims(won: dict[str, int], plain: dict[str, int]) -> list[Claim]:
@@ -116,61 +76,6 @@ def election_claims(won: dict[str, int], plain: dict[str, int]) -> list[Claim]:
             "200 uniform draws among 30 give a mean of 6.7 and a standard deviation of 2.5",
         ),
     ]
-
-
-def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
-    """Report the commit time that weights save, by range of round-trip times."""
-
-    def format_saving(bounds: str, kind: str) -> str:
-        estimate = savings[bounds][kind]
-        return f"{percent(estimate.mean)} \u00b1 {100 * estimate.error:.1f}"
-
-    near, wide, equal = "U(16.5, 43.5) ms", "U(10, 50) ms", "equal 30 ms"
-    claims = [
-        Claim(
-            "time saved if all delays are equal",
-            NOT_GIVEN,
-            format_saving(equal, PAPER),
-            "any saving comes from differences between the links",
-        ),
-        Claim(
-            "total time saved after 200 rounds",
-            "about 9 %",
-            f"{format_saving(near, PAPER)} with the fitted round trips {near}",
-            FITTED_DELAYS,
-        ),
-        Claim(
-            f"time saved with round trips {wide}",
-            NOT_GIVEN,
-            format_saving(wide, PAPER),
-            "the saving grows with the spread of the delays",
-        ),
-        Claim(
-            "time saved by an unweighted commit quorum of 13 out of 30",
-            NOT_GIVEN,
-            f"{format_saving(near, FLEXIBLE)} with the fitted delays, "
-            f"{format_saving(wide, FLEXIBLE)} with the wide range",
-            "with uniform delays, waiting for 3 fewer replies out of 30 saves 9.0 % and 13.3 %",
-        ),
-        Claim(
-            "time saved without the participation score",
-            NOT_GIVEN,
-            f"{format_saving(near, NO_PART)} with the fitted delays, "
-            f"{format_saving(wide, NO_PART)} with the wide range",
-            "the participation score causes most of the saving, as section 5.2.2 says",
-        ),
-    ]
-    claims += [
-        Claim(
-            f"ours: time saved with bounded weights ({epoch_kind(faulty)})",
-            NOT_GIVEN,
-            f"{format_saving(near, epoch_kind(faulty))} with the fitted delays, "
-            f"{format_saving(wide, epoch_kind(faulty))} with the wide range",
-            "bounding the weights reduces the saving",
-        )
-        for faulty in EPOCH_FAULTS
-    ]
-    return claims
 
 
 def failure_claims(far: CorrelationPoint, crash: dict[str, Mean]) -> list[Claim]:

@@ -20,7 +20,6 @@ from gridpact.papers.xiong23.consensus.savings import (
     CorrelationPoint,
     Crash,
     Mean,
-    Scenario,
     epoch_kind,
 )
 
@@ -116,49 +115,6 @@ def winners_plot(won: Mapping[str, int], plain: Mapping[str, int]) -> Plot:
             Bars("plain, random timeout", [plain[name] for name in NAMES], "grid"),
         ],
     )
-
-
-def scenario_plots(scenarios: Sequence[Scenario]) -> list[Plot]:
-    """Plot round times, replies and time saved for three leaders (the paper's figures 1 to 6)."""
-    times, replies, saved = [], [], []
-    for scenario, colour in zip(scenarios, COLOURS, strict=True):
-        rounds = range(1, len(scenario.weighted) + 1)
-        leader = f"leader {int(scenario.leader[1:])}"
-        weighted_ms = [entry.time_us / 1000 for entry in scenario.weighted]
-        plain_ms = [entry.time_us / 1000 for entry in scenario.plain]
-        times.append(Line(f"{leader}, weighted", rounds, weighted_ms, colour, steps=True))
-        times.append(Line(f"{leader}, plain", rounds, plain_ms, colour, dashed=True))
-        replies.append(Line(leader, rounds, scenario.replies, colour, steps=True))
-        saved.append(Line(leader, rounds, [100 * s for s in scenario.saved_until()], colour))
-    replies.append(Line("plain", [1, len(scenarios[0].plain)], [15, 15], "grid", dashed=True))
-    return [
-        draw_lines(
-            "round-time",
-            "Time of each round, three leaders",
-            "Plain rounds always wait for the same reply. With weights, the reply that completes "
-            "the quorum varies, and rounds get shorter as the fastest followers gain weight.",
-            (ROUND, "ms"),
-            times,
-        ),
-        draw_lines(
-            "intermediate-node",
-            "Number of replies that a commit waits for",
-            "The paper's intermediate node is the slowest acknowledgement that completes the "
-            "quorum. Plain Raft with 30 members needs 15 replies. Weights reduce this to 11, "
-            "because up to 30 participation points make nearby replicas about 1.7 times as heavy "
-            "as distant ones.",
-            (ROUND, "rank of the intermediate node by delay"),
-            replies,
-        ),
-        draw_lines(
-            "time-saved",
-            "Cumulative time saved, three leaders",
-            "One sample of round-trip times from U(10, 50) ms. The saving depends on the "
-            "leader's links.",
-            (ROUND, "% of plain Raft's time"),
-            saved,
-        ),
-    ]
 
 
 def saving_plot(savings: Mapping[str, Mapping[str, Mean]]) -> Plot:

@@ -37,8 +37,6 @@ class Round:
     """One committed entry."""
 
     time_us: int
-    slowest: str
-    """The member whose acknowledgement completed the quorum: the paper's intermediate node."""
     credited: tuple[str, ...]
     """Members whose acknowledgements the commit waited for, in order of arrival."""
 
@@ -75,7 +73,7 @@ def decide_round(
         weight += weights[name]
         credited.append(name)
         if rule.commits(weight, len(credited) + 1, total, len(weights)):
-            return Round(rtts_us[name], name, tuple(credited))
+            return Round(rtts_us[name], tuple(credited))
     return None
 
 

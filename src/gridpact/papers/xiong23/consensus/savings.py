@@ -6,7 +6,6 @@ Both sides of every comparison have the same leader, links and number of rounds.
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, partial
-from itertools import accumulate
 from statistics import fmean, stdev
 
 import numpy as np
@@ -20,7 +19,6 @@ from gridpact.papers.xiong23.consensus.rounds import (
     ROUNDS,
     WIDE_US,
     ByEpoch,
-    Round,
     Weigh,
     by_endowment,
     by_score,
@@ -28,13 +26,10 @@ from gridpact.papers.xiong23.consensus.rounds import (
     heaviest,
     plain_rounds,
     time_saved,
-    total_us,
     weighted_rounds,
 )
 
 LEADER = "p01"
-SCENARIOS = ("p01", "p02", "p05")
-"""Leaders of the paper's scenarios 1 to 3. Source: [XIONG23], section 5.2.2."""
 SEEDS = 40
 EQUAL_US = (30_000, 30_000)
 BOUNDS_US = {
@@ -100,43 +95,6 @@ def savings(bounds_us: tuple[int, int], seeds: int = SEEDS) -> dict[str, Mean]:
         counted = plain_rounds(rtts_us, LEADER, ROUNDS, CountedQuorum(FLEXIBLE_ACKNOWLEDGEMENTS))
         samples[FLEXIBLE].append(time_saved(counted, plain))
     return {kind: mean_of(values) for kind, values in samples.items()}
-
-
-@dataclass(frozen=True, slots=True)
-class Scenario:
-    """Weighted and plain commits of one leader in 200 rounds. Source: [XIONG23], 5.2.2, 5.2.3."""
-
-    leader: str
-    weighted: list[Round]
-    plain: list[Round]
-    replies: list[int]
-    """Number of replies that each weighted commit waited for; plain commits wait for 15."""
-
-    def saved_until(self) -> list[float]:
-        """Return the fraction of plain Raft's cumulative time that weights save, by round."""
-        ours = accumulate(entry.time_us for entry in self.weighted)
-        theirs = accumulate(entry.time_us for entry in self.plain)
-        return [1 - mine / other for mine, other in zip(ours, theirs, strict=True)]
-
-    def table(self) -> list[tuple[int, float, float, float]]:
-        """Return (rounds, plain s, weighted s, saved) as in the paper's tables 5 to 7."""
-        rows = []
-        for rounds in range(50, ROUNDS + 1, 50):
-            plain_s = total_us(self.plain[:rounds]) / 1e6
-            weighted_s = total_us(self.weighted[:rounds]) / 1e6
-            rows.append((rounds, plain_s, weighted_s, 1 - weighted_s / plain_s))
-        return rows
-
-
-def scenarios(seed: int, bounds_us: tuple[int, int] = WIDE_US) -> list[Scenario]:
-    """Simulate 200 rounds under each of the paper's three leaders, with the same link delays."""
-    rtts_us = draw_rtts_us(seed, bounds_us)
-    results = []
-    for leader in SCENARIOS:
-        rounds = weighted_rounds(season_of(seed), rtts_us[leader], leader, by_score)
-        plain = plain_rounds(rtts_us[leader], leader, ROUNDS)
-        results.append(Scenario(leader, rounds, plain, [len(entry.credited) for entry in rounds]))
-    return results
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,7 +3,7 @@
 One seeded run gives a page, its plots and the numbers behind them.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import asdict
 
 from gridpact.consensus.raft import Profile
@@ -13,8 +13,6 @@ from gridpact.papers.xiong23.consensus.claims import (
     credit_curves,
     election_claims,
     failure_claims,
-    saving_claims,
-    score_claims,
     timeout_claims,
 )
 from gridpact.papers.xiong23.consensus.elections import (
@@ -32,7 +30,6 @@ from gridpact.papers.xiong23.consensus.figures import (
     crash_plot,
     credit_plots,
     saving_plot,
-    scenario_plots,
     timeout_plot,
     total_scores,
     winners_plot,
@@ -42,12 +39,11 @@ from gridpact.papers.xiong23.consensus.savings import (
     BOUNDS_US,
     LEADER,
     SEEDS,
-    Scenario,
+    Mean,
     correlation_point,
     crash,
     crash_savings,
     savings,
-    scenarios,
     season_of,
 )
 
@@ -85,7 +81,7 @@ def run_elections_and_scores(progress: Progress = lambda *_: None) -> Study:
         "scores": total_scores(season),
     }
     plots = [winners_plot(won, plain), *credit_plots(complying, defaulting, season)]
-    claims = score_claims() + election_claims(won, plain)
+    claims = election_claims(won, plain)
     return Study("elections", "Elections and scores", "", plots, numbers, claims)
 
 
@@ -110,16 +106,14 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
     crashed = crash_savings(seeds)
     progress(next(done), steps)
     basics = run_elections_and_scores()
-    three, one_crash = scenarios(SEED), crash(SEED)
-    claims = [*basics.claims, *saving_claims(saved)]
-    claims += failure_claims(points[-1], crashed) + timeout_claims(sweep[0], wan[-1])
+    claims = [*basics.claims, *failure_claims(points[-1], crashed)]
+    claims += timeout_claims(sweep[0], wan[-1])
     attacks = attack_raft(draw_rtts_us(SEED, NEAR_US)[LEADER], LEADER)
     progress(next(done), steps)
     numbers: dict[str, object] = {
         "seeds": seeds,
         **basics.numbers,
         "winners_plain_hardened": winners(plain_elections(SEED, profile=Profile.HARDENED)),
-        "scenarios": {scenario.leader: scenario.table() for scenario in three},
         "savings": saved,
         "correlation": points,
         "crash": crashed,
@@ -130,11 +124,10 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
         "Raft with weighted votes",
         f"{LEAD} Averages are over {seeds} seeds, with standard error.",
         [
-            _time_table(three),
-            *scenario_plots(three),
+            _saving_table(saved),
             saving_plot(saved),
             correlation_plot(points),
-            crash_plot(one_crash),
+            crash_plot(crash(SEED)),
             timeout_plot(sweep),
             *basics.parts,
             _attack_table(attacks),
@@ -147,22 +140,18 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
     )
 
 
-def _time_table(results: Sequence[Scenario]) -> Table:
-    """Tabulate total commit times of plain and weighted Raft, as in the paper's tables 5 to 7."""
+def _saving_table(saved: Mapping[str, Mapping[str, Mean]]) -> Table:
+    """Tabulate the time saved by each quorum rule, with a column for each range of delays."""
+    rows = []
+    for kind in saved[next(iter(saved))]:
+        estimates = (by_kind[kind] for by_kind in saved.values())
+        rows.append((kind, *(f"{percent(e.mean)} \u00b1 {100 * e.error:.1f}" for e in estimates)))
     return Table(
-        "Total time for three leaders, one sample of round trips from U(10, 50) ms",
-        ("leader", "rounds", "plain", "weighted", "saved"),
-        [
-            (
-                str(int(scenario.leader[1:])),
-                str(rounds),
-                f"{plain_s:.2f} s",
-                f"{ours_s:.2f} s",
-                percent(saving),
-            )
-            for scenario in results
-            for rounds, plain_s, ours_s, saving in scenario.table()
-        ],
+        "Time saved over 200 rounds, by range of round trips",
+        ("quorum rule", *saved),
+        rows,
+        "The narrow range is fitted to the paper's saving, so this table only compares the rules "
+        "with each other. Any saving comes from differences between the links.",
     )
 
 

@@ -11,14 +11,12 @@ from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KW
 from gridpact.markets.bilateral.rules import PAPER_PENALTIES, PAPER_RULES, FineMode
 from gridpact.papers.page import Claim, Progress, Study, Table
 from gridpact.papers.plots import Line, Plot, draw_lines
-from gridpact.papers.xiong23.consensus.claims import score_claims
+from gridpact.papers.xiong23.consensus.figures import SHOWN
 from gridpact.papers.xiong23.consensus.market import CONSUMERS, DEFAULTERS, GENERATORS
 from gridpact.papers.xiong23.contracts.incentives import CAPPED_KWH, OUR_RULES, cheats
-from gridpact.papers.xiong23.contracts.season import ROUNDS, TARIFF, Season, simulate_season
+from gridpact.papers.xiong23.contracts.season import ROUNDS, Season, simulate_season
 from gridpact.papers.xiong23.contracts.unit_limits import SALES, count_errors, sign_sales
 
-SHOWN = (("p01", "a"), ("p11", "b"), ("p17", "c"), ("p27", "d"))
-"""Participants of the paper's figure 7."""
 HEAD = ("participant", "kWh", "yuan/kWh", "damages", "fine", "share of fines", "credit")
 _SALES = (LineKind.SALE, LineKind.GRID_EXPORT)
 MULTIPLIED_RULES = msgspec.structs.replace(
@@ -82,15 +80,14 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
             "missing": _missing(season),
             "missing_without_damages": _missing(season, _SALES),
             "fine_shares_nano": _fine_shares_nano(season),
-            "prices": dict(zip(("highest_paid", "lowest_got"), _prices(season), strict=True)),
             "participants": [dict(zip(HEAD, row, strict=True)) for row in generators + consumers],
         },
-        _claims(season, multiplied, hardened) + score_claims(),
+        _claims(season, multiplied, hardened),
     )
 
 
 def _claims(season: Season, multiplied: Season, hardened: Season) -> list[Claim]:
-    """Compare the paper's statements on penalties, prices and credit (5.1) with our results."""
+    """Compare the paper's statements on penalties and credit (5.1) with our results."""
     payers = [
         name
         for name in (*GENERATORS, *CONSUMERS)
@@ -99,35 +96,14 @@ def _claims(season: Season, multiplied: Season, hardened: Season) -> list[Claim]
             for line in season.last_day[name]
         )
     ]
-    paid, got = _prices(season)
     fines = [-_sum(variant, LineKind.FINE) for variant in (season, multiplied, hardened)]
-    last, in_order = season.credit[-1], is_rising(_fine_shares_nano(season))
+    last = season.credit[-1]
     return [
         Claim(
             "participants that pay penalties",
             "17 and 29",
             " and ".join(str(int(name[1:])) for name in payers),
             "none" if tuple(payers) == DEFAULTERS else "others pay too",
-        ),
-        Claim(
-            "buyers pay less than 0.75, sellers get more than 0.40 yuan/kWh",
-            "yes",
-            f"at most {paid:.2f}, at least {got:.2f}",
-            "no evidence, because we draw the prices from within these bounds",
-        ),
-        Claim(
-            "members with more credit get a larger share of the fines",
-            "yes",
-            "yes" if in_order else "no",
-            "follows from equation (34)"
-            if in_order
-            else "the shares are not in the order of credit",
-        ),
-        Claim(
-            "sellers to participants 17 and 29 receive the agreed amount",
-            "yes",
-            f"{_missing(season):.2f} yuan are missing",
-            "damages are defined as the loss",
         ),
         Claim(
             f"credit of participants 1, 11 and 27 after {ROUNDS} days",
@@ -149,13 +125,6 @@ def _claims(season: Season, multiplied: Season, hardened: Season) -> list[Claim]
             "our copy has lost the brackets of (32) and (33), and allows both readings",
         ),
     ]
-
-
-def _prices(season: Season) -> tuple[float, float]:
-    """Return the highest buyer price, including the network fee, and the lowest seller price."""
-    agreed = [contract.price_micro_per_kwh for contract in season.agreed]
-    paid = max(agreed) + TARIFF.network_fee_micro_per_kwh
-    return paid / MICRO_PER_CURRENCY, min(agreed) / MICRO_PER_CURRENCY
 
 
 def _missing(season: Season, income: tuple[LineKind, ...] = (*_SALES, LineKind.DAMAGES)) -> float:
