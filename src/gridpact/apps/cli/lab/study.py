@@ -42,7 +42,7 @@ def study(
             min=SEEDS_MIN,
             max=SEEDS_MAX,
             help="Number of random seeds to average over. Default: consensus 40, microgrids 10, "
-            "community 2, delegates 100.",
+            "community 3, delegates 100.",
         ),
     ] = None,
     day: Annotated[
