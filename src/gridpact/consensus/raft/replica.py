@@ -88,7 +88,7 @@ class RaftReplica:
         )
         self.leading = self.leading_kind(self.state, self._become_follower)
         following = self.following_kind(self.state, self.elections, self._become_follower)
-        self._set_contacts(contacts)
+        self._contacts = frozenset(contacts)
         self._receivers: dict[type, Callable[[str, Any], None]] = {
             Append: following.on_append,
             AppendReply: self.leading.on_append_reply,
@@ -141,13 +141,8 @@ class RaftReplica:
             case Compact(height, data):
                 self._on_compact(height, data)
             case Seated(peers):
-                self._set_contacts(peers)
+                self._contacts = frozenset(peers)
                 self.leading.on_seated(peers)
-
-    def _set_contacts(self, contacts: Collection[str]) -> None:
-        self._contacts = frozenset(contacts)
-        voters = self.state.log.voters
-        self._senders_cache = (voters, self._contacts | voters)
 
     def _on_persisted(self, token: int) -> None:
         """Count the replica's own vote or entries. Ours: they count only once they are durable."""
@@ -188,10 +183,7 @@ class RaftReplica:
 
     def _known_senders(self) -> frozenset[str]:
         """Return the permitted senders: contacts and the voters of all logged configurations."""
-        voters = self.state.log.voters
-        if self._senders_cache[0] is not voters:
-            self._senders_cache = (voters, self._contacts | voters)
-        return self._senders_cache[1]
+        return self._contacts | self.state.log.voters
 
     def _is_contradiction(self, message: RaftMessage, peer: str) -> bool:
         """Return whether a message conflicts with a committed entry or with the term's leader.
