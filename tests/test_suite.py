@@ -89,7 +89,8 @@ def test_a_test_runs_in_the_part_of_its_subject(file, case, part):
 
 
 def test_long_files_start_first():
-    assert suite.rank_file("tests/papers/test_papers.py") < suite.rank_file("tests/a/test_new.py")
+    long, other = "tests/papers/test_xiong23_page.py", "tests/a/test_new.py"
+    assert suite.rank_file(long) < suite.rank_file(other)
 
 
 def test_every_listed_pattern_names_a_file():

@@ -60,7 +60,7 @@ def simulate_consensus(
     Args:
         protocol: `raft`, `weighted-raft`, `sdbft`, `pbft`, `improved-pbft`, `score-dpos`,
             `ea-dpos`, or the name of a plugin's protocol.
-        validators: their number, from 3 to 100, which names them `n1`, `n2` and so on, or their
+        validators: their number, from 3 to 150, which names them `n1`, `n2` and so on, or their
             voting weights from 0 to 1,000, as a dictionary or pandas series by name or integer id.
             Only `weighted-raft` takes unequal weights. They are rounded to millionths, and 0
             counts as one millionth. Ties rank by name.

@@ -74,10 +74,18 @@ def choose_engine(
     return EngineChoice(engine, validators, profile)
 
 
-def check_engine_name(engine: str | None, profile: str | None, prefix: str = "") -> list[Problem]:
-    """Return the problems of the arguments that no scenario could solve."""
+def check_engine_arguments(
+    scenario: object,
+    engine: str | None,
+    validators: int | None,
+    profile: str | None,
+    prefix: str = "",
+) -> list[Problem]:
+    """Return the problems of the arguments that are certain before the scenario is read."""
+    if profile is None and scenario is not None:
+        validators = None  # Their limit depends on whether the scenario names a profile.
     profile = None if profile == NO_PROFILE else profile
-    return [] if engine is None else check_engine(engine, None, prefix, profile)
+    return [] if engine is None else check_engine(engine, validators, prefix, profile)
 
 
 def run_on_engine(

@@ -7,7 +7,7 @@ from numbers import Integral
 from pathlib import Path
 from typing import Any
 
-from gridpact.apps.api.engines import check_engine_name, choose_engine, run_on_engine
+from gridpact.apps.api.engines import check_engine_arguments, choose_engine, run_on_engine
 from gridpact.apps.api.functions import Function, Strategies, add_functions, add_score, hide_frames
 from gridpact.apps.api.results import Result
 from gridpact.apps.api.run_folder import LEDGER, run_into_folder
@@ -100,7 +100,7 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
         validators=(validators, Integral | None),
         profile=(profile, str | None),
     )
-    problems = check_engine_name(engine, profile)
+    problems = check_engine_arguments(scenario, engine, validators, profile)
     name, rule = (market, None) if isinstance(market, str) else (None, market)
     chosen = choose_scenario(
         scenario, days=days, seed=seed, market=name, certificates=certificates, problems=problems

@@ -113,7 +113,7 @@ def test_an_invalid_commit_proof_is_not_hidden_as_a_null(monkeypatch):
         ({"protocol": "pbft", "profile": "paper"}, ["profile"]),
         ({"validators": 4.5, "runs": 1.5, "seed": 0.5}, ["validators", "runs", "seed"]),
         ({"validators": 2, "runs": 0, "seed": -1}, ["validators", "runs", "seed"]),
-        ({"validators": 101, "runs": True}, ["validators", "runs"]),
+        ({"validators": 151, "runs": True}, ["validators", "runs"]),
         ({"validators": ["a", "b", "c"]}, ["validators"]),
         ({"validators": {"a": 1, "b": 1}}, ["validators"]),
         ({"validators": {"a": 1, "b": 1, "c": 2}}, ["validators"]),

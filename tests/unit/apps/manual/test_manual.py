@@ -95,10 +95,11 @@ def test_markdown_becomes_text_anchors_and_links_of_the_site() -> None:
     assert "<kbd><span>a</span> <span>&lt;</span> <span>b</span></kbd>\n<samp>c</samp>" in page.html
 
 
-def test_the_screenshot_of_the_readme_is_copied_unchanged(site, pages):
+def test_the_pictures_of_the_readme_are_copied_unchanged(site, pages):
     copies = {site[address] for address in pages["readme.html"].loads if address.endswith(".png")}
-    pictures = ROOT / "docs" / "pictures"
-    assert copies == {(pictures / "demo.png").read_bytes()}
+    paths = re.findall(r"docs/pictures/[\w-]+\.png", (ROOT / "README.md").read_text("utf-8"))
+    assert "docs/pictures/demo.png" in paths
+    assert copies == {(ROOT / path).read_bytes() for path in paths}
 
 
 @pytest.mark.parametrize("path", sorted(ROOT.glob("docs/papers/*.md")), ids=lambda path: path.stem)

@@ -99,7 +99,7 @@ def run(
     """
     started = time.perf_counter()
     from gridpact.apps.api import choose_scenario
-    from gridpact.apps.api.engines import check_engine_name, choose_engine
+    from gridpact.apps.api.engines import check_engine_arguments, choose_engine
     from gridpact.apps.api.run_folder import run_into_folder
 
     chosen = choose_scenario(
@@ -109,7 +109,7 @@ def run(
         market=market,
         certificates=certificates,
         prefix="--",
-        problems=check_engine_name(engine, profile, "--"),
+        problems=check_engine_arguments(scenario, engine, validators, profile, "--"),
     )
     choice = choose_engine(chosen, engine, validators, profile, "--")
     # Python ignores the number on other engines, so that a loop over engines can pass one value.
