@@ -72,7 +72,10 @@ def test_a_shift_has_its_first_day_and_its_factor(side, day, start):
     meters["a"] = invent(day, [1] * start + [0.5] * (58 - start))
     [finding] = check_shapes(*split(side, meters))
     assert finding.values["day"] == str(FIRST + timedelta(start))
-    assert 0.45 <= finding.message.parameters["fault"].parameters["factor"] <= 0.55
+    fault = finding.message.parameters["fault"]
+    if side == CONSUMPTION:  # A second part says that a low consumption can be right.
+        fault = fault.parameters["part0"]
+    assert 0.45 <= fault.parameters["factor"] <= 0.55
 
 
 def test_daily_files_ask_about_a_shift_once_and_within_a_week():
