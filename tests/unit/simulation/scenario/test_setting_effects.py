@@ -38,6 +38,7 @@ from gridpact.simulation.reports.page.report import report_page
 from gridpact.simulation.reports.page.score_section import score_sections
 from gridpact.simulation.reports.totals import all_accounts
 from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.scenario import builtin_scenario
 from gridpact.simulation.scenario.market_settings import in_market
 from gridpact.simulation.scenario.setting_effects import (
     SETTINGS,
@@ -114,7 +115,23 @@ def test_every_row_of_the_table_has_a_test() -> None:
     elsewhere |= {"grid_charges", "grid_charges.distance_per_ohm", "grid_charges.regional"}
     elsewhere |= {"import_limit", "weather", "participant.from"}
     elsewhere |= {"participant.generation_mg_per_kwh", "participant.technology"}
+    elsewhere |= {"consensus", "misconduct of voters", 'misconduct "default"', "anchoring.parent"}
     assert {row.key for row in SETTINGS} - elsewhere <= FIRST_PROBES.keys()
+
+
+@pytest.mark.parametrize(
+    ("market", "engine", "keys"),
+    [
+        ("auction", None, set()),
+        ("sharing", None, {"misconduct"}),
+        ("auction", "embedded", {"consensus", "misconduct"}),
+        ("auction", "memory", {"consensus", "misconduct", "anchoring.parent"}),
+    ],
+)
+def test_the_settings_of_the_demo_warn_where_they_cannot_apply(market, engine, keys):
+    scenario = in_market(builtin_scenario("five-papers"), market)
+    warned = list_warned_keys(list_ineffective_settings(scenario, engine))
+    assert warned - {"market.voting"} == keys
 
 
 @pytest.mark.parametrize(

@@ -36,6 +36,8 @@ def test_json_has_the_agreed_keys(trading_run: RunResult) -> None:
         "market": "auction",
         "engine": "embedded",
         "consensus": None,
+        "anchoring": None,
+        "spot_check": None,
         "days": 1,
         "slots": 2,
         "participants": 2,
