@@ -48,7 +48,7 @@ class Paper:
     summary: str
     """Two sentences on what the paper proposes."""
     experiments: Mapping[str, Experiment]
-    """By the name under which the other fields find their results."""
+    """The experiments by name. The functions below receive their results under the same names."""
     headlines: Callable[[Studies], Sequence[Claim]]
     """Returns at most five main results, each with the reason why ours differs."""
     exhibits: Callable[[Studies], Sequence[Exhibit]]
